@@ -229,7 +229,7 @@ Json Measure(client::Client& store, pthread_t scheduler, int64_t agents, int64_t
   return result;
 }
 
-void Main(const Words& arguments) {
+void Main(const Strings& arguments) {
   std::vector<int64_t> numbers;
   for (size_t i = 1; i < arguments.size(); ++i) {
     if (!absl::SimpleAtoi(arguments[i], &numbers.emplace_back())) numbers.back() = 0;

@@ -2,7 +2,7 @@
 
 namespace stele::cli {
 
-absl::Status PrintListing(const Session& session, const std::vector<text::Words>& rows,
+absl::Status PrintListing(const Session& session, const std::vector<text::Strings>& rows,
                           const text::Json& json) {
   for (const Format format : {Format::kFields, Format::kProtobuf}) {
     if (absl::Status refused = session.Refuse(format); !refused.ok()) return refused;

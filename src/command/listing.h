@@ -11,7 +11,7 @@
 namespace stele::cli {
 
 // Prints `rows` or `json`, as --write-out asks.
-absl::Status PrintListing(const Session& session, const std::vector<text::Words>& rows,
+absl::Status PrintListing(const Session& session, const std::vector<text::Strings>& rows,
                           const text::Json& json);
 
 }  // namespace stele::cli

@@ -16,7 +16,7 @@
 namespace stele::fleet {
 namespace {
 
-void CheckPrintable(const Words& lines) {
+void CheckPrintable(const Strings& lines) {
   for (const std::string& line : lines) STELE_CHECK(text::Printable(line) == line);
 }
 

@@ -7,16 +7,16 @@
 
 namespace stele::text {
 
-std::string Columns(const std::vector<Words>& rows) {
+std::string Columns(const std::vector<Strings>& rows) {
   std::vector<size_t> widths;
-  for (const Words& row : rows) {
+  for (const Strings& row : rows) {
     widths.resize(std::max(widths.size(), row.size()));
     for (size_t i = 0; i < row.size(); ++i) {
       widths[i] = std::max(widths[i], Printable(row[i]).size());
     }
   }
   std::string text;
-  for (const Words& row : rows) {
+  for (const Strings& row : rows) {
     std::string line;
     for (size_t i = 0; i < row.size(); ++i) {
       std::string cell = Printable(row[i]);

@@ -4,7 +4,7 @@
 //     field("reason", drain.reason);
 //   }
 //
-// An enum lists its names in order, in a function `Words NamesOf(Enum)`. Fields that have their
+// An enum lists its names in order, in a function `Strings NamesOf(Enum)`. Fields that have their
 // default value are left out, and unknown fields are ignored.
 #pragma once
 
@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "src/base/text/words.h"
+#include "src/base/text/strings.h"
 
 namespace stele::text {
 
@@ -101,7 +101,7 @@ Json ToJson(const T& value) {
 template <typename T>
 std::string FromJson(const Json& json, T& value) {
   if constexpr (std::is_enum_v<T>) {
-    const Words names = NamesOf(value);
+    const Strings names = NamesOf(value);
     const auto found = std::ranges::find(names, json.is_string() ? json.get<std::string>() : "");
     if (found == names.end()) return ": must be one of " + JsonText(names);
     value = static_cast<T>(found - names.begin());

@@ -28,9 +28,9 @@ void Report::Add(const Location& where, const std::string& message, Messages& me
   }
 }
 
-Words Report::Lines(const Messages& messages) {
+Strings Report::Lines(const Messages& messages) {
   constexpr size_t kMaxLines = 100;
-  Words lines;
+  Strings lines;
   for (const auto& [file, line, message] : messages.kept) {
     if (lines.size() == kMaxLines) {
       lines.push_back(

@@ -6,7 +6,7 @@
 #include <tuple>
 
 #include "absl/status/status.h"
-#include "src/base/text/words.h"
+#include "src/base/text/strings.h"
 
 namespace stele::text {
 
@@ -24,7 +24,7 @@ class Report {
 
   // OK if there is no error.
   absl::Status status() const;
-  Words warnings() const { return Lines(warnings_); }
+  Strings warnings() const { return Lines(warnings_); }
 
  private:
   struct Messages {
@@ -33,7 +33,7 @@ class Report {
   };
 
   static void Add(const Location& where, const std::string& message, Messages& messages);
-  static Words Lines(const Messages& messages);
+  static Strings Lines(const Messages& messages);
 
   Messages errors_;
   Messages warnings_;

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "src/base/text/report.h"
-#include "src/base/text/words.h"
+#include "src/base/text/strings.h"
 
 namespace stele::text {
 

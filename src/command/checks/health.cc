@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace stele::fleet {
+namespace stele {
 namespace {
 
 constexpr absl::Duration kPortInterval = absl::Seconds(2);
@@ -53,4 +53,4 @@ void Health::EndCheck(const absl::Status& result, Uptime now) {
   if (verdict_ != Verdict::kReady) message_ = std::string(result.message());
 }
 
-}  // namespace stele::fleet
+}  // namespace stele

@@ -7,7 +7,7 @@
 #include "absl/status/status.h"
 #include "src/command/system/uptime.h"
 
-namespace stele::fleet {
+namespace stele {
 
 struct HealthRules {
   bool has_check = true;
@@ -55,4 +55,4 @@ class Health {
   std::string message_;
 };
 
-}  // namespace stele::fleet
+}  // namespace stele

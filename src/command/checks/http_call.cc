@@ -10,7 +10,7 @@
 #include "absl/strings/match.h"
 #include "src/base/curl/client.h"
 
-namespace stele::fleet {
+namespace stele {
 
 absl::StatusOr<HttpResponse> Perform(const HttpCall& call) {
   constexpr size_t kMaxBody = 64 << 20;
@@ -65,4 +65,4 @@ std::string UrlEscaped(const std::string& text) {
   return escaped;
 }
 
-}  // namespace stele::fleet
+}  // namespace stele

@@ -11,7 +11,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 
-namespace stele::fleet {
+namespace stele {
 
 struct HttpCall {
   std::string method = "GET";
@@ -39,4 +39,4 @@ absl::StatusOr<HttpResponse> Perform(const HttpCall& call);
 // For a query or a path segment.
 std::string UrlEscaped(const std::string& text);
 
-}  // namespace stele::fleet
+}  // namespace stele

@@ -3,7 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/command/checks/http_call.h"
 
-namespace stele::fleet {
+namespace stele {
 
 absl::Status ProbeUrl(const std::string& url, bool connect_only, absl::Duration timeout) {
   HttpCall call = {.url = url, .timeout = timeout, .connect_only = connect_only};
@@ -14,4 +14,4 @@ absl::Status ProbeUrl(const std::string& url, bool connect_only, absl::Duration 
   return absl::UnknownError(absl::StrCat("status ", response->code));
 }
 
-}  // namespace stele::fleet
+}  // namespace stele

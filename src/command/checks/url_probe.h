@@ -6,9 +6,9 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 
-namespace stele::fleet {
+namespace stele {
 
 // OK for a status below 400, or with `connect_only` for an accepted connection. Otherwise Unknown.
 absl::Status ProbeUrl(const std::string& url, bool connect_only, absl::Duration timeout);
 
-}  // namespace stele::fleet
+}  // namespace stele

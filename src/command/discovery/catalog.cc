@@ -6,7 +6,7 @@
 #include "src/base/text/json_fields.h"
 #include "src/command/discovery/service.h"
 
-namespace stele::fleet {
+namespace stele {
 
 using text::Json;
 using text::JsonText;
@@ -15,14 +15,14 @@ using text::StringMap;
 Catalog::Catalog(std::string domain)  // NOLINT(performance-unnecessary-value-param)
     : domain_(NameOfPath(PathOfName(domain))) {}
 
-Words Catalog::Apply(const Changes& changes, Clock::time_point now) {
+Strings Catalog::Apply(const Changes& changes, Clock::time_point now) {
   const std::string prefix = ServicePrefix(domain_);
-  Words problems;
+  Strings problems;
   // Decoded before the lock is taken, so that a large snapshot does not hold up queries.
   std::vector<std::pair<decltype(records_)::key_type, std::optional<ServiceRecord>>> updates;
   for (const Entry& entry : changes.entries) {
     if (!entry.key.starts_with(prefix)) continue;
-    const Words path = PathOfKey(entry.key.substr(prefix.size()));
+    const Strings path = PathOfKey(entry.key.substr(prefix.size()));
     updates.push_back({{path, entry.key}, std::nullopt});
     if (!entry.value) continue;
     auto record = DecodeServiceRecord(domain_, path, *entry.value);
@@ -59,7 +59,8 @@ void Catalog::NoteDeparture(const ServiceRecord& record, Clock::time_point now) 
   departed_[record.path] = {record, now + std::chrono::seconds(std::min(record.ttl, kMaxSeconds))};
 }
 
-std::optional<ServiceRecord> Catalog::FindDeparted(const Words& path, Clock::time_point now) const {
+std::optional<ServiceRecord> Catalog::FindDeparted(const Strings& path,
+                                                   Clock::time_point now) const {
   const std::lock_guard lock(mutex_);
   const auto found = departed_.find(path);
   if (found == departed_.end() || found->second.second <= now) return std::nullopt;
@@ -81,7 +82,7 @@ bool Catalog::loaded() const {
   return loaded_;
 }
 
-std::vector<ServiceRecord> Catalog::Find(const Words& path) const {
+std::vector<ServiceRecord> Catalog::Find(const Strings& path) const {
   std::vector<ServiceRecord> found;
   const std::lock_guard lock(mutex_);
   for (auto next = records_.lower_bound({path, ""}); next != records_.end(); ++next) {
@@ -96,7 +97,7 @@ std::string PrometheusTargets(const Catalog& catalog, const std::string& service
   for (const ServiceRecord& record : catalog.Find(PathOfName(service))) {
     if (record.port == 0) continue;
     Json group;
-    group["targets"] = Words{record.Address()};
+    group["targets"] = Strings{record.Address()};
     group["labels"] =
         StringMap{{"service", record.service()}, {"__meta_stele_instance", record.Instance()}};
     groups.push_back(std::move(group));
@@ -104,4 +105,4 @@ std::string PrometheusTargets(const Catalog& catalog, const std::string& service
   return JsonText(groups);
 }
 
-}  // namespace stele::fleet
+}  // namespace stele

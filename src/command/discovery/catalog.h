@@ -14,9 +14,11 @@
 #include "src/command/discovery/service_record.h"
 #include "src/command/records/store.h"
 
-namespace stele::fleet {
+namespace stele {
 
+namespace fleet {
 class Directory;
+}  // namespace fleet
 
 class Catalog {
  public:
@@ -29,16 +31,16 @@ class Catalog {
 
   // Takes changes under ServicePrefix(domain). Returns a printable message for each malformed
   // record, which then counts as absent.
-  Words Apply(const Changes& changes, Clock::time_point now = Clock::now());
+  Strings Apply(const Changes& changes, Clock::time_point now = Clock::now());
 
   // Whether a snapshot has arrived.
   bool loaded() const;
 
   // The records at and below `path`, in the order of their paths.
-  std::vector<ServiceRecord> Find(const Words& path) const;
+  std::vector<ServiceRecord> Find(const Strings& path) const;
 
   // A record that was deleted, but to which an SRV answer that is still valid may point.
-  std::optional<ServiceRecord> FindDeparted(const Words& path, Clock::time_point now) const;
+  std::optional<ServiceRecord> FindDeparted(const Strings& path, Clock::time_point now) const;
 
   // The names on the container network; null if there is none.
   std::shared_ptr<const Directory> directory() const;
@@ -51,13 +53,13 @@ class Catalog {
   mutable std::mutex mutex_;
   bool loaded_ = false;
   // By path and key, because different keys can have the same path.
-  std::map<std::pair<Words, std::string>, ServiceRecord> records_;
+  std::map<std::pair<Strings, std::string>, ServiceRecord> records_;
   // With the time at which each is forgotten.
-  std::map<Words, std::pair<ServiceRecord, Clock::time_point>> departed_;
+  std::map<Strings, std::pair<ServiceRecord, Clock::time_point>> departed_;
   std::shared_ptr<const Directory> directory_;
 };
 
 // The records that have a port, as the JSON of Prometheus's http_sd. An empty `service` means all.
 std::string PrometheusTargets(const Catalog& catalog, const std::string& service);
 
-}  // namespace stele::fleet
+}  // namespace stele

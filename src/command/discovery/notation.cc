@@ -10,7 +10,7 @@
 #include "absl/strings/strip.h"
 #include "src/base/text/time_text.h"
 
-namespace stele::fleet {
+namespace stele {
 
 bool IsName(const std::string& name, std::string_view punctuation, size_t max_size) {
   const auto allowed = [punctuation](unsigned char c) {
@@ -57,4 +57,4 @@ absl::StatusOr<absl::Duration> ParseTimeSpan(const std::string& text) {
                                     " is not usable: a duration is at most 100 years");
 }
 
-}  // namespace stele::fleet
+}  // namespace stele

@@ -9,13 +9,13 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/base/text/printable.h"
-#include "src/base/text/words.h"
+#include "src/base/text/strings.h"
 
-namespace stele::fleet {
+namespace stele {
 
 using text::Printable;
 using text::Quoted;
-using text::Words;
+using text::Strings;
 
 // Leaves room for the slot and the suffix of an instance ID in one DNS label.
 inline constexpr size_t kMaxJobName = 40;
@@ -36,4 +36,4 @@ bool SplitHostAndPort(const std::string& address, std::string* host, int64_t* po
 // text::ParseDuration, up to 100 years.
 absl::StatusOr<absl::Duration> ParseTimeSpan(const std::string& text);
 
-}  // namespace stele::fleet
+}  // namespace stele

@@ -8,7 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 
-namespace stele::fleet {
+namespace stele {
 
 std::string ServicePrefix(std::string_view domain) {
   const std::vector<std::string> labels =
@@ -27,4 +27,4 @@ std::string ServiceValue(const std::string& host, int64_t port) {
   return record.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
-}  // namespace stele::fleet
+}  // namespace stele

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-namespace stele::fleet {
+namespace stele {
 
 inline constexpr std::string_view kDefaultDomain = "fleet.internal";
 inline constexpr int64_t kServiceTtlSeconds = 2;
@@ -19,4 +19,4 @@ std::string ServiceKey(std::string_view domain, std::string_view service, std::s
 // A port of 0 means that the service has only an address.
 std::string ServiceValue(const std::string& host, int64_t port);
 
-}  // namespace stele::fleet
+}  // namespace stele

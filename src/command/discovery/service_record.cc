@@ -13,7 +13,7 @@
 #include "absl/strings/strip.h"
 #include "src/base/text/json_fields.h"
 
-namespace stele::fleet {
+namespace stele {
 
 using text::FromJson;
 using text::Json;
@@ -68,7 +68,7 @@ absl::StatusOr<SkyDnsValue> ParseSkyDnsValue(const std::string& text) {
 
 absl::StatusOr<std::string> CanonicalHost(const std::string& host) {
   if (!IsIpAddress(host)) {
-    const Words path = PathOfName(host);
+    const Strings path = PathOfName(host);
     // A name that ends in a number is a mistyped address.
     if (ValidateDnsName(host).ok() && !std::ranges::all_of(path.front(), absl::ascii_isdigit)) {
       return NameOfPath(path);
@@ -84,13 +84,15 @@ absl::StatusOr<std::string> CanonicalHost(const std::string& host) {
 
 }  // namespace
 
-Words PathOfName(const std::string& name) {
-  Words path = absl::StrSplit(absl::AsciiStrToLower(name), '.', absl::SkipEmpty());
+Strings PathOfName(const std::string& name) {
+  Strings path = absl::StrSplit(absl::AsciiStrToLower(name), '.', absl::SkipEmpty());
   std::ranges::reverse(path);
   return path;
 }
 
-std::string NameOfPath(const Words& path) { return absl::StrJoin(path.rbegin(), path.rend(), "."); }
+std::string NameOfPath(const Strings& path) {
+  return absl::StrJoin(path.rbegin(), path.rend(), ".");
+}
 
 std::string DnsLabel(std::string_view text) {
   std::string label = absl::AsciiStrToLower(std::string(text.substr(0, kMaxDnsLabel)));
@@ -104,7 +106,7 @@ absl::Status ValidateDnsName(const std::string& name) {
   const auto is_label = [](const std::string& text) {
     return !text.empty() && text == DnsLabel(text);
   };
-  const Words labels = absl::StrSplit(lower, '.');
+  const Strings labels = absl::StrSplit(lower, '.');
   if (lower.size() <= kMaxDnsName && std::ranges::all_of(labels, is_label)) return absl::OkStatus();
   return absl::InvalidArgumentError(absl::StrCat(
       Quoted(name), " must be a DNS name: letters, digits, `-` and `_`, with dots between labels"));
@@ -114,14 +116,14 @@ std::string ServiceRecord::Instance() const { return NameOfPath({path.begin() + 
 
 std::string ServiceRecord::Address() const { return port == 0 ? host : HostAndPort(host, port); }
 
-Words PathOfKey(const std::string& relative_key) {
-  Words path = absl::StrSplit(relative_key, '/', absl::SkipEmpty());
+Strings PathOfKey(const std::string& relative_key) {
+  Strings path = absl::StrSplit(relative_key, '/', absl::SkipEmpty());
   for (std::string& label : path) label = DnsLabel(label);
   return path;
 }
 
 absl::StatusOr<std::optional<ServiceRecord>> DecodeServiceRecord(const std::string& domain,
-                                                                 Words path,
+                                                                 Strings path,
                                                                  const std::string& value) {
   if (path.empty() || NameOfPath(path).size() + 1 + domain.size() > kMaxDnsName) {
     return absl::InvalidArgumentError("the key must give a name of at most 253 characters");
@@ -138,4 +140,4 @@ absl::StatusOr<std::optional<ServiceRecord>> DecodeServiceRecord(const std::stri
   return record;
 }
 
-}  // namespace stele::fleet
+}  // namespace stele

@@ -11,12 +11,12 @@
 #include "src/command/discovery/notation.h"
 #include "src/command/discovery/service.h"
 
-namespace stele::fleet {
+namespace stele {
 
 // A path is the labels of a name in lower case and in the order of a key: {"web", "i1"} for
 // `i1.web`.
-Words PathOfName(const std::string& name);
-std::string NameOfPath(const Words& path);
+Strings PathOfName(const std::string& name);
+std::string NameOfPath(const Strings& path);
 
 // `text` in lower case, with `-` for each character that does not belong in a label, and cut to 63
 // characters.
@@ -26,7 +26,7 @@ std::string DnsLabel(std::string_view text);
 absl::Status ValidateDnsName(const std::string& name);
 
 struct ServiceRecord {
-  Words path;        // below the domain; the first label is the service
+  Strings path;      // below the domain; the first label is the service
   std::string host;  // an IP address in its canonical form, or a name in lower case
   int64_t port = 0;  // 0: the record has only an address
   int64_t priority = 10;
@@ -43,11 +43,11 @@ struct ServiceRecord {
 };
 
 // The path of a key from which the domain's prefix has been removed.
-Words PathOfKey(const std::string& relative_key);
+Strings PathOfKey(const std::string& relative_key);
 
 // None for a valid record of a kind that is not served: text, or a mail exchanger.
 absl::StatusOr<std::optional<ServiceRecord>> DecodeServiceRecord(const std::string& domain,
-                                                                 Words path,
+                                                                 Strings path,
                                                                  const std::string& value);
 
-}  // namespace stele::fleet
+}  // namespace stele

@@ -11,7 +11,7 @@
 #include "src/client/txn_builder.h"
 #include "src/client/watcher.h"
 
-namespace stele::fleet {
+namespace stele {
 namespace {
 
 constexpr int64_t kPageSize = 1000;
@@ -154,4 +154,4 @@ std::unique_ptr<Follower> FollowPrefix(client::Client& client, std::string prefi
                                           std::move(on_error));
 }
 
-}  // namespace stele::fleet
+}  // namespace stele

@@ -12,7 +12,7 @@ namespace stele::client {
 class Client;
 }
 
-namespace stele::fleet {
+namespace stele {
 
 absl::StatusOr<Changes> ReadSnapshot(client::Client& client, const std::string& prefix);
 
@@ -33,4 +33,4 @@ std::unique_ptr<Follower> FollowPrefix(client::Client& client, std::string prefi
                                        std::function<void(Changes)> on_changes,
                                        std::function<void(const absl::Status&)> on_error);
 
-}  // namespace stele::fleet
+}  // namespace stele

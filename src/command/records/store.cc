@@ -2,7 +2,7 @@
 
 #include <iterator>
 
-namespace stele::fleet {
+namespace stele {
 namespace {
 
 constexpr size_t kMaxOperations = 128;
@@ -29,4 +29,4 @@ void Transaction::Append(Transaction more) {
   std::ranges::move(more.writes, std::back_inserter(writes));
 }
 
-}  // namespace stele::fleet
+}  // namespace stele

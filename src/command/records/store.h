@@ -12,7 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 
-namespace stele::fleet {
+namespace stele {
 
 struct Entry {
   std::string key;
@@ -80,4 +80,4 @@ class Store {
                                                std::function<void(Changes)> on_changes) = 0;
 };
 
-}  // namespace stele::fleet
+}  // namespace stele

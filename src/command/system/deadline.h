@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <cstdint>
 
-namespace stele::fleet::fence {
+namespace stele::fence {
 
 // In milliseconds of CLOCK_BOOTTIME.
 struct Deadline {
@@ -49,4 +49,4 @@ class Countdown {
   bool is_stopping_ = false;
 };
 
-}  // namespace stele::fleet::fence
+}  // namespace stele::fence

@@ -11,7 +11,7 @@
 #include "src/base/descriptor.h"
 #include "src/base/file_replacement.h"
 
-namespace stele::fleet {
+namespace stele {
 
 std::string ContentOf(const std::filesystem::path& path) {
   std::ostringstream text;
@@ -52,4 +52,4 @@ absl::Status SystemError(const std::string& what) {
   return absl::UnknownError(absl::StrCat(what, ": ", reason));
 }
 
-}  // namespace stele::fleet
+}  // namespace stele

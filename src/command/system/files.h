@@ -6,7 +6,7 @@
 
 #include "absl/status/status.h"
 
-namespace stele::fleet {
+namespace stele {
 
 // Empty if the file cannot be read.
 std::string ContentOf(const std::filesystem::path& path);
@@ -23,4 +23,4 @@ absl::Status SyncFileSystem(const std::filesystem::path& path);
 // `what`, and the text of errno.
 absl::Status SystemError(const std::string& what);
 
-}  // namespace stele::fleet
+}  // namespace stele

@@ -7,7 +7,7 @@
 #include <array>
 #include <string>
 
-namespace stele::fleet {
+namespace stele {
 
 inline std::string OwnHostName() {
   std::array<char, NI_MAXHOST> name = {};
@@ -15,4 +15,4 @@ inline std::string OwnHostName() {
   return name.data();
 }
 
-}  // namespace stele::fleet
+}  // namespace stele

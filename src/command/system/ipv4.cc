@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 
-namespace stele::fleet {
+namespace stele {
 namespace {
 
 uint32_t MaskOf(int length) { return length == 0 ? 0 : ~uint32_t{0} << (32 - length); }
@@ -46,4 +46,4 @@ std::string Subnet::Text() const { return absl::StrCat(first.Text(), "/", length
 
 bool Subnet::Contains(Ipv4 address) const { return (address.bits & MaskOf(length)) == first.bits; }
 
-}  // namespace stele::fleet
+}  // namespace stele

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-namespace stele::fleet {
+namespace stele {
 
 struct Ipv4 {
   uint32_t bits = 0;
@@ -37,4 +37,4 @@ struct Subnet {
   bool operator==(const Subnet&) const = default;
 };
 
-}  // namespace stele::fleet
+}  // namespace stele

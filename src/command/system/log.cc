@@ -5,7 +5,7 @@
 #include "absl/time/clock.h"
 #include "src/base/text/printable.h"
 
-namespace stele::fleet {
+namespace stele {
 namespace {
 
 void LogLine(const char* level, const std::string& message) {
@@ -19,4 +19,4 @@ void LogLine(const char* level, const std::string& message) {
 void LogInfo(const std::string& message) { LogLine("info", message); }
 void LogWarning(const std::string& message) { LogLine("warn", message); }
 
-}  // namespace stele::fleet
+}  // namespace stele

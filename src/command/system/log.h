@@ -3,9 +3,9 @@
 
 #include <string>
 
-namespace stele::fleet {
+namespace stele {
 
 void LogInfo(const std::string& message);
 void LogWarning(const std::string& message);
 
-}  // namespace stele::fleet
+}  // namespace stele

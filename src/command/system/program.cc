@@ -22,10 +22,10 @@
 #include "src/client/boot_time.h"
 #include "src/command/system/files.h"
 
-namespace stele::fleet {
+namespace stele {
 namespace {
 
-using text::Words;
+using text::Strings;
 
 constexpr off_t kMaxOutput = 1 << 20;
 constexpr off_t kMaxErrorOutput = 2000;
@@ -53,7 +53,7 @@ class Capture {
   const Descriptor file_{memfd_create("output", MFD_CLOEXEC)};
 };
 
-absl::StatusOr<std::string> RunToEnd(Words& words, const Capture* input, absl::Duration timeout,
+absl::StatusOr<std::string> RunToEnd(Strings& words, const Capture* input, absl::Duration timeout,
                                      const std::function<void(const std::string&)>& on_output) {
   const Capture output;
   const Capture errors;
@@ -98,12 +98,12 @@ absl::StatusOr<std::string> RunToEnd(Words& words, const Capture* input, absl::D
 
 }  // namespace
 
-absl::StatusOr<std::string> RunProgram(Words words, absl::Duration timeout,
+absl::StatusOr<std::string> RunProgram(Strings words, absl::Duration timeout,
                                        const std::function<void(const std::string&)>& on_output) {
   return RunToEnd(words, nullptr, timeout, on_output);
 }
 
-absl::StatusOr<std::string> RunProgramOn(const std::string& input, Words words,
+absl::StatusOr<std::string> RunProgramOn(const std::string& input, Strings words,
                                          absl::Duration timeout) {
   const Capture file;
   if (pwrite(file.file(), input.data(), input.size(), 0) != std::ssize(input)) {
@@ -112,7 +112,7 @@ absl::StatusOr<std::string> RunProgramOn(const std::string& input, Words words,
   return RunToEnd(words, &file, timeout, {});
 }
 
-absl::StatusOr<std::string> StreamProgram(const Words& words, const OnBytes& on_output,
+absl::StatusOr<std::string> StreamProgram(const Strings& words, const OnBytes& on_output,
                                           int tolerated_code) {
   std::array<int, 2> ends = {};
   if (pipe2(ends.data(), O_CLOEXEC) != 0) return SystemError("cannot run " + words[0]);
@@ -142,10 +142,10 @@ absl::StatusOr<std::string> StreamProgram(const Words& words, const OnBytes& on_
 
 bool IsInstalled(const std::string& program) {
   const char* path = std::getenv("PATH");
-  const Words directories = absl::StrSplit(path == nullptr ? "" : path, ':');
+  const Strings directories = absl::StrSplit(path == nullptr ? "" : path, ':');
   return std::ranges::any_of(directories, [&program](const std::string& directory) {
     return access(absl::StrCat(directory, "/", program).c_str(), X_OK) == 0;
   });
 }
 
-}  // namespace stele::fleet
+}  // namespace stele

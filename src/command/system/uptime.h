@@ -3,10 +3,10 @@
 
 #include "absl/time/time.h"
 
-namespace stele::fleet {
+namespace stele {
 
 // A point in time on CLOCK_BOOTTIME, which nobody can set.
 using Uptime = absl::Duration;
 inline constexpr Uptime kNever = absl::InfiniteDuration();
 
-}  // namespace stele::fleet
+}  // namespace stele

@@ -106,11 +106,11 @@ std::string Agent::DoubtAbout(const std::string& volume) const {
   return volumes_.BarrierOf(volume, "").value_or(instance::Barrier()).reason;
 }
 
-void Agent::ResumeWriters(const Words& volumes) {
+void Agent::ResumeWriters(const Strings& volumes) {
   for (const std::string& name : volumes) paused_.extract(name);
 }
 
-bool Agent::HasWriters(const Words& volumes) const {
+bool Agent::HasWriters(const Strings& volumes) const {
   return supervisor_.HasLeftovers() ||
          std::ranges::any_of(volumes, [this](const std::string& name) {
            return supervisor_.Runs(
@@ -118,7 +118,7 @@ bool Agent::HasWriters(const Words& volumes) const {
          });
 }
 
-bool Agent::HasSurrendered(const Words& volumes) const {
+bool Agent::HasSurrendered(const Strings& volumes) const {
   const auto is_held = [this](const std::string& name) {
     return IsAmong(name, continuity_.saved_holds());
   };

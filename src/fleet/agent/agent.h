@@ -40,8 +40,8 @@ class Agent {
     presence_.set_network(subnet, problem);
   }
   void SetNetworkReport(const NetworkReport& report) { presence_.set_network_report(report); }
-  void SetImages(const Words& ids) { presence_.set_images(ids); }
-  void SetUntested(const Words& programs) { presence_.set_untested(programs); }
+  void SetImages(const Strings& ids) { presence_.set_images(ids); }
+  void SetUntested(const Strings& programs) { presence_.set_untested(programs); }
   void SetImageProblem(const std::string& problem) { presence_.set_image_problem(problem); }
 
   // Whether the host is registered and in contact with the store, and its engine answers.
@@ -57,11 +57,11 @@ class Agent {
   std::string DoubtAbout(const std::string& volume) const;
 
   // Stops the containers that write to the volumes, until ResumeWriters or the end of the process.
-  void PauseWriters(const Words& volumes) { paused_.insert(volumes.begin(), volumes.end()); }
-  void ResumeWriters(const Words& volumes);
-  bool HasWriters(const Words& volumes) const;
+  void PauseWriters(const Strings& volumes) { paused_.insert(volumes.begin(), volumes.end()); }
+  void ResumeWriters(const Strings& volumes);
+  bool HasWriters(const Strings& volumes) const;
   // Whether the volumes have no writers, and get none, even after a crash, until the store says so.
-  bool HasSurrendered(const Words& volumes) const;
+  bool HasSurrendered(const Strings& volumes) const;
 
  private:
   std::optional<instance::Barrier> BarrierOf(const Assignment& assignment) const;

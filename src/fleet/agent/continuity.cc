@@ -122,7 +122,7 @@ void Continuity::Observe(bool is_snapshot, const std::vector<Assignment>& assign
 }
 
 // The disk allows a count before the store gets it, and demands it only when the store has it.
-void Continuity::Step(Tick& tick, int64_t lease, const Words& held, bool has_reported) {
+void Continuity::Step(Tick& tick, int64_t lease, const Strings& held, bool has_reported) {
   const bool is_continuous = IsContinuous();
   if (lease == 0 || is_busy_ || !problem_.empty() || !(is_continuous || has_reported)) return;
   const StoredMark stored = Stored();

@@ -22,7 +22,7 @@ class Continuity {
   // Call it after each change of the view, with the assignments that the host has so far.
   void Observe(bool is_snapshot, const std::vector<Assignment>& assignments);
   // `held` is to be saved. `has_reported`: the store has all that the volumes' labels say.
-  void Step(Tick& tick, int64_t lease, const Words& held, bool has_reported);
+  void Step(Tick& tick, int64_t lease, const Strings& held, bool has_reported);
 
   // Whether a store with this mark is no reason for doubt.
   bool Knows(const Mark& mark) const;
@@ -34,7 +34,7 @@ class Continuity {
   const std::string& problem() const { return problem_; }
   // What an operator writes to Mark::accepted.
   std::string DisputeId() const;
-  const Words& saved_holds() const { return saved_.held; }
+  const Strings& saved_holds() const { return saved_.held; }
 
  private:
   StoredMark Stored() const;

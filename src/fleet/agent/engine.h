@@ -25,14 +25,14 @@ struct Container {
   std::string address = {};      // on the engine's network; empty if it has none
   // What it was created with, for a container whose assignment is gone.
   Resources reserved = {};
-  Words fixed_ports = {};
+  Strings fixed_ports = {};
   StringMap image_volumes = {};            // by target: those that its job does not name
   std::optional<HealthCheck> health = {};  // if it has the image's
 };
 
 struct Image {
   std::string reference = {};  // `REPOSITORY@DIGEST`, if other hosts can pull that
-  Words volumes = {};
+  Strings volumes = {};
 };
 
 // The ports of `spec` in its order, each with the host port that the container has for it.

@@ -9,7 +9,7 @@
 #include "src/fleet/agent/health_rules.h"
 #include "src/fleet/fence/protocol.h"
 #include "src/fleet/model/data.h"
-#include "src/fleet/model/visitor_ports.h"
+#include "src/fleet/model/traffic_ports.h"
 
 namespace stele::fleet::instance {
 namespace {
@@ -82,8 +82,8 @@ void FailToStart(Life& life, const Assignment* assignment, const absl::Status& s
 }
 
 // The paths that need a volume which the specification does not name.
-Words UnnamedVolumes(const ContainerSpec& spec, const Image& image) {
-  Words targets;
+Strings UnnamedVolumes(const ContainerSpec& spec, const Image& image) {
+  Strings targets;
   if (spec.disposable) return targets;
   for (const std::string& target : image.volumes) {
     if (std::ranges::count(spec.mounts, target, &Mount::target) == 0) targets.push_back(target);

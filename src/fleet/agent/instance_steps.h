@@ -50,7 +50,7 @@ struct Life {
   std::string kill_reason = {};  // why the agent itself stopped the container
   Uptime retry_at = absl::ZeroDuration();
   Uptime phase_since = kNever;      // for kUnlisting and kDraining
-  Words warnings = {};              // for the caller to log and clear
+  Strings warnings = {};            // for the caller to log and clear
   bool is_interrupted = false;      // by a barrier, so its exit says nothing about the program
   PortChecks ports = {};            // of the present run
   Uptime reachable_since = kNever;  // when that run first had its ports open

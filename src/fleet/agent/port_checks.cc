@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "src/fleet/model/visitor_ports.h"
+#include "src/fleet/model/traffic_ports.h"
 
 namespace stele::fleet {
 namespace {

@@ -1,4 +1,4 @@
-// Decides when the ports that visitors use are tried, in one run of a container. Pure.
+// Decides when the ports that receive traffic are tried, in one run of a container. Pure.
 #pragma once
 
 #include <map>

@@ -24,9 +24,9 @@ class Presence {
   void set_problem(const std::string& problem) { host_.problem = problem; }
   void set_network_report(const NetworkReport& report) { host_.network = report; }
   void set_dispute(const std::string& dispute) { host_.dispute = dispute; }
-  void set_compose_volumes(const Words& names) { host_.compose_volumes = names; }
-  void set_images(const Words& ids) { host_.images = ids; }
-  void set_untested(const Words& programs) { host_.untested = programs; }
+  void set_compose_volumes(const Strings& names) { host_.compose_volumes = names; }
+  void set_images(const Strings& ids) { host_.images = ids; }
+  void set_untested(const Strings& programs) { host_.untested = programs; }
   void set_image_problem(const std::string& problem) { host_.image_problem = problem; }
   void set_network(const std::string& subnet, const std::string& problem) {
     host_.subnet = subnet;

@@ -165,7 +165,7 @@ std::optional<instance::Barrier> Supervisor::OtherWriterOf(const Assignment& ass
 
 bool Supervisor::HasRoomFor(const Assignment& assignment) const {
   Resources used = Reserved(assignment.container);
-  const Words ports = FixedPorts(assignment);
+  const Strings ports = FixedPorts(assignment);
   for (const auto& [id, runner] : runners_) {
     const Container* other = runner->occupant();
     if (other == nullptr) continue;

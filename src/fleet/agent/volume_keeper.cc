@@ -92,7 +92,7 @@ bool VolumeKeeper::NeedsLabel(const Volume& record) const {
   return label->content == record.content && *label != LabelFrom(record);
 }
 
-Words VolumeKeeper::Held() const {
+Strings VolumeKeeper::Held() const {
   if (view_.revision == 0 || !continuity_.problem().empty()) return continuity_.saved_holds();
   std::set<std::string> names;
   for (const auto& [key, transfer] : view_.transfers) {
@@ -129,7 +129,7 @@ std::optional<instance::Barrier> VolumeKeeper::BarrierOf(const std::string& name
     if (each == nullptr || each->moved_to.empty()) continue;
     return Barrier{absl::StrCat(volume, " was moved to ", each->moved_to), true, true};
   }
-  if (record != nullptr && IsInForce(*record) && found_->contains(name) &&
+  if (record != nullptr && IsActive(*record) && found_->contains(name) &&
       !record->content.empty() && (label == nullptr || label->content != record->content)) {
     return Barrier{absl::StrCat(volume, " is not the copy of generation ", record->generation,
                                 "; restore it, or take it with `stele fleet volumes use ", name,
@@ -139,9 +139,9 @@ std::optional<instance::Barrier> VolumeKeeper::BarrierOf(const std::string& name
   return std::nullopt;
 }
 
-Words VolumeKeeper::ComposeVolumes() const {
+Strings VolumeKeeper::ComposeVolumes() const {
   constexpr size_t kMaxNames = 200;
-  Words names;
+  Strings names;
   if (!found_) return names;
   for (const auto& [name, local] : *found_) {
     if (local.is_of_compose && names.size() < kMaxNames) names.push_back(name);

@@ -27,11 +27,11 @@ class VolumeKeeper {
   // Whether the records have all that the labels say.
   bool HasReported() const { return is_listed_ && Corrections().writes.empty(); }
   // The volumes that are changing hands.
-  Words Held() const;
+  Strings Held() const;
   // Why `project` must not use the volume now.
   std::optional<instance::Barrier> BarrierOf(const std::string& name,
                                              const std::string& project) const;
-  Words ComposeVolumes() const;
+  Strings ComposeVolumes() const;
 
  private:
   const Volume* LabelNamed(const std::string& name) const;

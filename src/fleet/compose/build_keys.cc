@@ -20,7 +20,7 @@ std::string ContextAt(const Setting& setting, const std::string& context) {
 }
 
 // A name without a value takes the caller's variable.
-void AddPairs(const char* flag, const Setting& setting, Words& flags) {
+void AddPairs(const char* flag, const Setting& setting, Strings& flags) {
   const StringMap& variables = setting.source().variables;
   for (const auto& [name, value] : setting.Pairs()) {
     if (!value && !variables.contains(name)) continue;
@@ -28,8 +28,8 @@ void AddPairs(const char* flag, const Setting& setting, Words& flags) {
   }
 }
 
-void AddEach(const char* flag, const Setting& setting, Words& flags) {
-  Words values;
+void AddEach(const char* flag, const Setting& setting, Strings& flags) {
+  Strings values;
   setting.Read(values);
   for (const std::string& value : values) flags.push_back(absl::StrCat(flag, "=", value));
 }
@@ -71,7 +71,7 @@ void ReadFurtherContexts(const Setting& setting, ImageBuild& build) {
   }
 }
 
-void ReadBuildFlags(Section& keys, Words& flags) {
+void ReadBuildFlags(Section& keys, Strings& flags) {
   AddPairs("--build-arg", keys["args"], flags);
   AddPairs("--label", keys["labels"], flags);
   AddEach("--target", keys["target"], flags);
@@ -95,7 +95,7 @@ ImageBuild ReadBuild(const Setting& service, const Project& project) {
   const Setting setting = service.At("build");
   ImageBuild build;
   std::string context = ".";
-  Words platforms;
+  Strings platforms;
   service.At("platform").Read(platforms);
   if (setting.is_map()) {
     Section keys(setting);

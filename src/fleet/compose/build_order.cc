@@ -14,11 +14,11 @@ namespace stele::fleet::compose {
 namespace {
 
 // For each canonical name of an image, those that come before it.
-using ImageGraph = std::map<std::string, Words>;
+using ImageGraph = std::map<std::string, Strings>;
 
 // The words of its flags and its Dockerfile that may be images.
-Words ImagesNamedBy(const ImageBuild& build) {
-  Words names;
+Strings ImagesNamedBy(const ImageBuild& build) {
+  Strings names;
   const auto add = [&names](absl::string_view text) {
     for (const absl::string_view word :
          absl::StrSplit(text, absl::ByAnyChar(" \t\r=,\"'"), absl::SkipEmpty())) {

@@ -124,7 +124,7 @@ class JobCollector {
   }
 
   bool IsActive(const Setting& service) {
-    Words profiles;
+    Strings profiles;
     service.At("profiles").Read(profiles);
     known_profiles_.insert(profiles.begin(), profiles.end());
     return profiles.empty() || active_profiles_.contains("*") ||
@@ -161,7 +161,7 @@ ComposeFile ReadProject(const ComposeOptions& options, bool name_only, Report& r
   const std::filesystem::path directory = std::filesystem::path(options.path).parent_path();
   StringMap variables = LoadVariables(options.environment, directory, options.env_file, report);
   if (!options.project.empty()) variables[kProjectNameVariable] = options.project;
-  Words paths = {options.path};
+  Strings paths = {options.path};
   paths.insert(paths.end(), options.later_paths.begin(), options.later_paths.end());
   Loader loader(report);
   const std::vector<Node> documents = loader.Load(paths, directory, variables);
@@ -185,7 +185,7 @@ absl::StatusOr<ComposeFile> ReadCompose(const ComposeOptions& options) {
   return file;
 }
 
-Words FilesInEnvironment(const ComposeOptions& options) {
+Strings FilesInEnvironment(const ComposeOptions& options) {
   compose::Report ignored;  // reading the project reports the same problems
   StringMap variables = compose::LoadVariables(options.environment, "", options.env_file, ignored);
   const std::string separator = variables["COMPOSE_PATH_SEPARATOR"];

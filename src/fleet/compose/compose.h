@@ -15,8 +15,8 @@ struct ComposeOptions {
   std::string path;            // "-" is the standard input
   std::string env_file = {};   // empty: `.env` beside the file, if there is one
   StringMap environment = {};  // the process's, which wins over `.env`
-  Words profiles = {};         // empty: those in COMPOSE_PROFILES
-  Words later_paths = {};      // files that are laid over the first
+  Strings profiles = {};       // empty: those in COMPOSE_PROFILES
+  Strings later_paths = {};    // files that are laid over the first
   std::string project = {};    // empty: COMPOSE_PROJECT_NAME, `name`, or the directory's name
   bool builds = false;         // `build` is read only then
 };
@@ -26,8 +26,8 @@ struct ImageBuild {
   std::string context;          // an absolute path, or a URL
   std::string dockerfile;       // empty: the builder's default
   std::string dockerfile_text;  // in place of a file
-  Words flags;                  // those that docker, podman and buildah have in common
-  Words variables;              // NAME=value, for secrets
+  Strings flags;                // those that docker, podman and buildah have in common
+  Strings variables;            // NAME=value, for secrets
   StringMap service_contexts;   // the services whose images it takes, by the name of the context
 
   bool operator==(const ImageBuild&) const = default;
@@ -36,7 +36,7 @@ struct ImageBuild {
 struct ComposeFile {
   // Valid, and in the order of the file. They are not ready to be stored: see installation.h.
   std::vector<JobRequest> jobs;
-  Words warnings;
+  Strings warnings;
   std::string project = {};
   std::set<std::string> services = {};  // also those whose profile is not active
   // The relative paths that cannot be sent with a job, by the volume that they are imported into.
@@ -53,7 +53,7 @@ struct ComposeFile {
 absl::StatusOr<ComposeFile> ReadCompose(const ComposeOptions& options);
 
 // The files that COMPOSE_FILE names, in the environment or in the env file.
-Words FilesInEnvironment(const ComposeOptions& options);
+Strings FilesInEnvironment(const ComposeOptions& options);
 absl::StatusOr<std::string> ReadProjectName(const ComposeOptions& options);
 
 }  // namespace stele::fleet

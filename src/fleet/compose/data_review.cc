@@ -99,8 +99,8 @@ class DataReview {
   }
 
   void ListSharers(JobRequest& job) const {
-    const Words own = WrittenVolumes(job.name, job.spec.container);
-    Words& sharers = job.sharers.emplace();
+    const Strings own = WrittenVolumes(job.name, job.spec.container);
+    Strings& sharers = job.sharers.emplace();
     if (own.empty()) return;
     std::set<std::string> inactive = file_.services;
     for (const JobRequest& other : result_.jobs) {
@@ -162,7 +162,7 @@ class DataReview {
   // The project's directory may have been renamed without `down`.
   void WarnOfSameServiceElsewhere(const JobRequest& job) {
     const ContainerSpec& own = job.spec.container;
-    const Words written = WrittenVolumes(job.name, own);
+    const Strings written = WrittenVolumes(job.name, own);
     for (const auto& [name, stored] : state_.jobs) {
       if (!stored.job || name == job.name) continue;
       const ContainerSpec& other = stored.job->current.spec.container;
@@ -236,7 +236,7 @@ class DataReview {
     for (const auto& [name, stored] : state_.volumes) {
       const Volume& other = stored.volume;
       if (other.project.empty() || other.project == file_.project || key(other) != key(volume) ||
-          !IsInForce(other) || !MayBeOfSameService(other) ||
+          !IsActive(other) || !MayBeOfSameService(other) ||
           !JobsOfProject(state_, other.project).empty()) {
         continue;
       }
@@ -256,7 +256,7 @@ class DataReview {
         result_.jobs, [this](const JobRequest& job) { return !state_.jobs.contains(job.name); });
     for (const auto& entry : state_.volumes) {
       const Volume& volume = entry.second.volume;
-      if (volume.project != file_.project || !volume.filled || !IsInForce(volume)) continue;
+      if (volume.project != file_.project || !volume.filled || !IsActive(volume)) continue;
       const auto has_it = [&](const JobRequest& job) {
         return GetsDataOf(job.name, job.spec.container, volume);
       };

@@ -48,7 +48,7 @@ class DependencyReader {
       if (is_required || indexes_.contains(name)) Add(item, jobs_[index], {name, condition});
     }
     for (const Setting& item : services_[index].At("links").Items()) {
-      const Words parts = absl::StrSplit(item.node().text, absl::MaxSplits(':', 1));
+      const Strings parts = absl::StrSplit(item.node().text, absl::MaxSplits(':', 1));
       const std::string name = JobNameOf(parts[0]);
       Add(item, jobs_[index], {name});
       if (indexes_.contains(name)) {
@@ -72,7 +72,7 @@ class DependencyReader {
   }
 
   bool Awaits(const std::string& from, const std::string& to) const {
-    Words open = {from};
+    Strings open = {from};
     std::set<std::string> seen = {from};
     while (!open.empty()) {
       const JobRequest& job = jobs_[indexes_.at(open.back())];

@@ -111,7 +111,7 @@ void ReadReference(const Setting& item, const Definitions& definitions, bool is_
 
 }  // namespace
 
-absl::StatusOr<FileSet> ReadFilesAt(const fs::path& path, const Words& skipped) {
+absl::StatusOr<FileSet> ReadFilesAt(const fs::path& path, const Strings& skipped) {
   FileSet set;
   size_t left = kMaxFileBytes;
   const auto problem = [](const fs::path& file, absl::string_view text) {

@@ -13,7 +13,7 @@ inline constexpr char kUnsealed[] = "unsealed";
 
 // A file, or all files below a directory. Nothing if there is no such path.
 // The paths in `skipped` come out empty. The result has no target.
-absl::StatusOr<FileSet> ReadFilesAt(const std::filesystem::path& path, const Words& skipped = {});
+absl::StatusOr<FileSet> ReadFilesAt(const std::filesystem::path& path, const Strings& skipped = {});
 
 // Reads a service's `secrets` and `configs`.
 void ReadSecretsAndConfigs(Section& service, const Project& project, ContainerSpec& spec);

@@ -125,7 +125,7 @@ class Installer {
     const std::string own = ProjectVolumeName(file_.project, mount.source);
     const bool is_restored = std::ranges::any_of(state_.volumes, [&own](const auto& each) {
       const Volume& volume = each.second.volume;
-      return volume.name == own && IsInForce(volume) && !volume.cause.empty();
+      return volume.name == own && IsActive(volume) && !volume.cause.empty();
     });
     const auto is_kept = [&](const std::string& name) {
       return name == mount.volume || name.starts_with("stele.") || (is_restored && name == own);
@@ -151,7 +151,7 @@ class Installer {
       if (projects[volume.name].empty()) projects[volume.name] = volume.project;
     }
     if (projects.contains(mount.volume)) return mount.volume;
-    Words free;
+    Strings free;
     for (const JobRequest& job : result_.jobs) {
       const ContainerSpec& spec = job.spec.container;
       if (job.name != spec.service ||
@@ -200,32 +200,33 @@ class Installer {
   // Every host answers on a port for one job at most. Jobs that have it in common each publish it
   // only where they run.
   absl::Status SharePorts() {
-    StringMap entrances;  // the job of each
+    StringMap ingress_ports;  // the job of each
     std::map<std::string, int> publishers;
     for (const auto& [name, stored] : state_.jobs) {
       if (!stored.job || IsReplaced(name)) continue;
       const ContainerSpec& spec = ContainerOf(*stored.job);
       for (const Port& port : spec.ports) {
-        if (!spec.networks.empty() && IsEntrance(port)) entrances[PortName(port)] = name;
+        if (!spec.networks.empty() && IsIngressPort(port)) ingress_ports[PortName(port)] = name;
       }
       for (const std::string& port : FixedPorts(spec, !spec.networks.empty())) ++publishers[port];
     }
     for (const JobRequest& job : result_.jobs) {
-      const Words ports = FixedPorts(job.spec.container);
+      const Strings ports = FixedPorts(job.spec.container);
       for (const std::string& port : std::set(ports.begin(), ports.end())) ++publishers[port];
     }
     for (JobRequest& job : result_.jobs) {
       for (Port& port : job.spec.container.ports) {
-        if (!IsEntrance(port) || job.spec.container.networks.empty()) continue;
+        if (!IsIngressPort(port) || job.spec.container.networks.empty()) continue;
         const std::string name = PortName(port);
-        if (entrances.contains(name) && job.spec.placement.constraints.empty()) {
+        if (ingress_ports.contains(name) && job.spec.placement.constraints.empty()) {
           return absl::FailedPreconditionError(absl::StrCat(
-              job.name, ": every host already answers on port ", name, " for ", entrances[name],
-              IsAmong(entrances[name], result_.orphans)
+              job.name, ": every host already answers on port ", name, " for ", ingress_ports[name],
+              IsAmong(ingress_ports[name], result_.orphans)
                   ? ", which the file no longer has; add --prune"
                   : "; choose another port, route by x-stele.domains, or stop that job"));
         }
-        if (!entrances.contains(name) && (publishers[name] == 1 || HadEntrance(job.name, port))) {
+        if (!ingress_ports.contains(name) &&
+            (publishers[name] == 1 || HadIngressPort(job.name, port))) {
           continue;
         }
         port.local = true;
@@ -236,7 +237,7 @@ class Installer {
     return absl::OkStatus();
   }
 
-  bool HadEntrance(const std::string& job, const Port& port) const {
+  bool HadIngressPort(const std::string& job, const Port& port) const {
     const Job* before = JobNamed(state_, job);
     return before != nullptr && !ContainerOf(*before).networks.empty() &&
            std::ranges::count(ContainerOf(*before).ports, port) > 0;
@@ -262,13 +263,13 @@ class Installer {
   }
 
   void WarnOfMissingNetwork() {
-    Words services;
+    Strings services;
     bool has_domains = false;
     for (const JobRequest& job : file_.jobs) {
       if (!job.spec.container.networks.empty()) services.push_back(job.name);
       has_domains = has_domains || !job.spec.domains.empty();
     }
-    Words problems;
+    Strings problems;
     for (const auto& [name, stored] : state_.hosts) {
       if (!stored.host || stored.host->network_problem.empty()) continue;
       problems.push_back(absl::StrCat(name, ": ", stored.host->network_problem));
@@ -338,7 +339,7 @@ absl::StatusOr<Installation> InstallPlainly(const ComposeFile& file, const Fleet
   return plain;
 }
 
-Words UpdatesWaitingFor(const FleetState& state, const std::string& migration) {
+Strings UpdatesWaitingFor(const FleetState& state, const std::string& migration) {
   const auto found = state.jobs.find(migration);
   if (found == state.jobs.end()) return {};
   const std::optional<Job>& awaited = found->second.job;
@@ -346,7 +347,7 @@ Words UpdatesWaitingFor(const FleetState& state, const std::string& migration) {
       ContainerOf(*awaited).project.empty()) {
     return {};
   }
-  Words names = {migration};
+  Strings names = {migration};
   for (size_t next = 0; next < names.size(); ++next) {
     const auto is_it = [&](const Dependency& each) {
       return each.job == names[next] &&

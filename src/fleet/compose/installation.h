@@ -13,9 +13,9 @@ namespace stele::fleet {
 
 struct Installation {
   std::vector<JobRequest> jobs;  // in the order of the file
-  Words orphans = {};            // the project's jobs whose service is no longer in the file
-  Words warnings = {};
-  Words new_volumes = {};            // no host is known to have them
+  Strings orphans = {};          // the project's jobs whose service is no longer in the file
+  Strings warnings = {};
+  Strings new_volumes = {};          // no host is known to have them
   std::string needs_prune = {};      // why the jobs cannot run beside the orphans
   std::string second_database = {};  // why one of the jobs would damage data
 };
@@ -32,7 +32,7 @@ absl::StatusOr<Installation> InstallPlainly(const ComposeFile& file, const Fleet
 
 // The jobs whose update waits, directly or through others, until the unfinished update of the job
 // `migration` has run to its end.
-Words UpdatesWaitingFor(const FleetState& state, const std::string& migration);
+Strings UpdatesWaitingFor(const FleetState& state, const std::string& migration);
 
 // With a key, all files are encrypted. Without one, a job with secrets is refused.
 absl::Status SealFiles(JobRequest& job, const std::optional<SecretKey>& key);

@@ -138,8 +138,8 @@ void Loader::Extend(Node& service, std::vector<Node>& documents, std::vector<con
 
 void Loader::Include(const Setting& item, std::vector<Node>& included) {
   const Source& parent = item.source();
-  Words paths;
-  Words env_files;
+  Strings paths;
+  Strings env_files;
   std::string given_directory;
   if (item.is_map()) {
     Section keys(item);
@@ -172,7 +172,7 @@ void Loader::Include(const Setting& item, std::vector<Node>& included) {
   }
 }
 
-std::vector<Node> Loader::Load(const Words& paths, const std::filesystem::path& directory,
+std::vector<Node> Loader::Load(const Strings& paths, const std::filesystem::path& directory,
                                const StringMap& variables) {
   std::vector<Node> result;
   std::vector<Node> included;

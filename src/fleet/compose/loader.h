@@ -20,7 +20,7 @@ class Loader {
   explicit Loader(Report& report) : report_(report) {}
 
   // Each file is laid over those before it. Returns their documents, and those that they include.
-  std::vector<Node> Load(const Words& paths, const std::filesystem::path& directory,
+  std::vector<Node> Load(const Strings& paths, const std::filesystem::path& directory,
                          const StringMap& variables);
 
   // The setting points to `node` and to the loader.
@@ -39,7 +39,7 @@ class Loader {
 
   Report& report_;
   Sources sources_;
-  Words open_;                                         // the files that are being included
+  Strings open_;                                       // the files that are being included
   std::map<std::string, std::vector<Node>> extended_;  // by path
   size_t copied_bytes_ = 0;
 };

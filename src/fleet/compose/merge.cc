@@ -44,7 +44,7 @@ std::string IdentityOf(const std::string& list, Node& item) {
     return target != nullptr && list != "ports" ? target->text : "";
   }
   if (!IsAmong(list, {"volumes", "devices"})) return item.text;
-  const Words parts = absl::StrSplit(item.text, ':');
+  const Strings parts = absl::StrSplit(item.text, ':');
   return parts[parts.size() > 1 ? 1 : 0];
 }
 

@@ -18,8 +18,8 @@ constexpr char kNoRelabeling[] = "files are not relabeled for SELinux";
 
 // Reads options such as `ro,z`. Validate knows which of the others a type of mount takes.
 void ReadMountOptions(const Setting& item, const std::string& options, Mount& mount) {
-  const Words harmless = {"cached", "delegated", "consistent", "rprivate", "nosuid", "nodev"};
-  for (const std::string& option : Words(absl::StrSplit(options, ',', absl::SkipEmpty()))) {
+  const Strings harmless = {"cached", "delegated", "consistent", "rprivate", "nosuid", "nodev"};
+  for (const std::string& option : Strings(absl::StrSplit(options, ',', absl::SkipEmpty()))) {
     if (option == "ro" || option == "rw") {
       mount.read_only = option == "ro";
     } else if (option == "z" || option == "Z") {
@@ -34,7 +34,7 @@ void ReadMountOptions(const Setting& item, const std::string& options, Mount& mo
 std::optional<Mount> ReadShortMount(const Setting& item) {
   const std::optional<std::string> text = item.Text();
   if (!text) return std::nullopt;
-  Words parts =
+  Strings parts =
       absl::StrSplit(std::string(absl::StripAsciiWhitespace(*text)), absl::MaxSplits(':', 2));
   if (parts.size() == 1) parts.insert(parts.begin(), "");
   parts.resize(3);
@@ -153,7 +153,7 @@ void ReadMounts(Section& service, const Project& project, ContainerSpec& spec) {
   for (const Setting& item : service["tmpfs"].Items()) {
     const std::optional<std::string> text = item.Text();
     if (!text) continue;
-    Words parts = absl::StrSplit(*text, absl::MaxSplits(':', 1));
+    Strings parts = absl::StrSplit(*text, absl::MaxSplits(':', 1));
     parts.resize(2);
     ReadMountOptions(
         item, parts[1],

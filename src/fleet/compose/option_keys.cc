@@ -32,8 +32,8 @@ Ulimit ReadUlimit(const Setting& entry) {
           keys["hard"].Parse(ParseInteger).value_or(0)};
 }
 
-Words ReadExtraHosts(const Setting& setting) {
-  Words hosts;
+Strings ReadExtraHosts(const Setting& setting) {
+  Strings hosts;
   const auto add = [&hosts](absl::string_view name, absl::string_view address) {
     hosts.push_back(
         absl::StrCat(name, ":", absl::StripSuffix(absl::StripPrefix(address, "["), "]")));
@@ -56,7 +56,7 @@ Words ReadExtraHosts(const Setting& setting) {
 }
 
 std::string ReadDevice(const Setting& item) {
-  Words parts = absl::StrSplit(item.node().text, ':');
+  Strings parts = absl::StrSplit(item.node().text, ':');
   parts.resize(3);
   if (item.is_map()) {
     Section keys(item);

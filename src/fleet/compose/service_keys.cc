@@ -20,9 +20,9 @@
 namespace stele::fleet::compose {
 namespace {
 
-std::optional<Words> ReadCommand(const Setting& setting) {
+std::optional<Strings> ReadCommand(const Setting& setting) {
   if (setting.is_list()) {
-    Words words;
+    Strings words;
     setting.Read(words);
     return words;
   }
@@ -42,8 +42,8 @@ std::optional<Words> ReadCommand(const Setting& setting) {
 
 void ReadProcess(Section& service, ContainerSpec& spec) {
   spec.entrypoint = ReadCommand(service["entrypoint"]);
-  const std::optional<Words> command = ReadCommand(service["command"]);
-  spec.command = command.value_or(Words());
+  const std::optional<Strings> command = ReadCommand(service["command"]);
+  spec.command = command.value_or(Strings());
   if (command && command->empty() && !spec.entrypoint) {
     service["command"].Warn(
         "is empty, so the image's command runs; set entrypoint to prevent that");
@@ -115,7 +115,7 @@ StringMap ReadEnvironment(Section& service, Report& report) {
 
 void ReadHealthTest(const Setting& test, HealthCheck& check) {
   if (!test.present()) return;
-  Words words = test.is_list() ? Words() : Words{"CMD-SHELL"};
+  Strings words = test.is_list() ? Strings() : Strings{"CMD-SHELL"};
   test.Read(words);
   const std::string form = words.empty() ? "" : words[0];
   if (form == "NONE") {
@@ -147,8 +147,8 @@ HealthCheck ReadHealthCheck(const Setting& setting) {
   return check.disabled ? HealthCheck{.disabled = true} : check;
 }
 
-Words ReadJobNames(const Setting& setting) {
-  Words names;
+Strings ReadJobNames(const Setting& setting) {
+  Strings names;
   setting.Read(names);
   for (std::string& name : names) name = JobNameOf(name);
   return names;
@@ -156,7 +156,7 @@ Words ReadJobNames(const Setting& setting) {
 
 // Without pipefail, `pg_dumpall | gzip` succeeds when the dump fails. Older versions of dash lack
 // it.
-Words DumpCommand(const std::string& script) {
+Strings DumpCommand(const std::string& script) {
   constexpr char kWithPipefail[] =
       R"(for s in /bin/sh bash; do $s -o pipefail -c : 2>/dev/null && exec $s -o pipefail -c "$0"; )"
       R"(done; echo "no shell of the image notices a failure in a pipe; remove it" >&2; exit 1)";

@@ -16,7 +16,7 @@ namespace {
 constexpr size_t kMaxKeyShown = 64;
 
 // Empty if no key is near enough to be meant.
-std::string NearestKey(const std::string& key, const Words& known) {
+std::string NearestKey(const std::string& key, const Strings& known) {
   if (key.size() > kMaxKeyShown) return "";
   std::string nearest;
   size_t best = std::max<size_t>(2, key.size() / 3) + 1;
@@ -133,7 +133,7 @@ std::vector<std::pair<std::string, std::optional<std::string>>> Setting::Pairs()
 
 void Setting::Read(std::string& target) const { target = Text().value_or(target); }
 
-void Setting::Read(Words& target) const {
+void Setting::Read(Strings& target) const {
   for (const Setting& item : Items()) {
     if (std::optional<std::string> text = item.Text()) target.push_back(*std::move(text));
   }
@@ -163,7 +163,7 @@ void Setting::Read(int64_t& target) const {
 
 void Setting::Read(absl::Duration& target) const { target = Parse(ParseTimeSpan).value_or(target); }
 
-std::optional<size_t> Setting::IndexIn(const Words& names) const {
+std::optional<size_t> Setting::IndexIn(const Strings& names) const {
   const std::optional<std::string> text = Text();
   if (!text) return std::nullopt;
   const auto found = std::ranges::find(names, *text);
@@ -195,14 +195,14 @@ Setting Section::operator[](const std::string& key) {
   return setting_.At(key);
 }
 
-void Section::Ignore(const Words& keys, const std::string& reason) {
+void Section::Ignore(const Strings& keys, const std::string& reason) {
   for (const std::string& key : keys) {
     const Setting setting = (*this)[key];
     if (HasEffect(setting.node())) setting.Warn("ignored: " + reason);
   }
 }
 
-void Section::Refuse(const Words& keys, const std::string& advice) {
+void Section::Refuse(const Strings& keys, const std::string& advice) {
   for (const std::string& key : keys) {
     const Setting setting = (*this)[key];
     if (HasEffect(setting.node())) setting.Error("not supported; " + advice);

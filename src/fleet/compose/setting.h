@@ -51,7 +51,7 @@ class Setting {
   std::vector<std::pair<std::string, std::optional<std::string>>> Pairs() const;
 
   void Read(std::string& target) const;
-  void Read(Words& target) const;
+  void Read(Strings& target) const;
   void Read(bool& target) const;
   void Read(int64_t& target) const;  // not negative
   void Read(absl::Duration& target) const;
@@ -76,13 +76,13 @@ class Setting {
 
   template <typename T>
   void Choose(T& target, std::initializer_list<std::pair<const char*, T>> choices) const {
-    Words names;
+    Strings names;
     for (const auto& choice : choices) names.emplace_back(choice.first);
     if (const std::optional<size_t> index = IndexIn(names)) target = choices.begin()[*index].second;
   }
 
   // The position of the value in `names`.
-  std::optional<size_t> IndexIn(const Words& names) const;
+  std::optional<size_t> IndexIn(const Strings& names) const;
 
   // A path in this setting's file, as an absolute one.
   std::filesystem::path PathTo(const std::string& path) const;
@@ -112,13 +112,13 @@ class Section {
   Setting operator[](const std::string& key);
 
   // Keys that are not supported. They pass silently if they are empty or false.
-  void Ignore(const Words& keys, const std::string& reason);
-  void Refuse(const Words& keys, const std::string& advice);
+  void Ignore(const Strings& keys, const std::string& reason);
+  void Refuse(const Strings& keys, const std::string& advice);
 
  private:
   const Setting setting_;
   const std::vector<Setting> entries_;
-  Words known_;
+  Strings known_;
 };
 
 }  // namespace stele::fleet::compose

@@ -42,7 +42,7 @@ std::vector<Mount> NestedIn(const Mount& outer, const ContainerSpec& spec,
 void ReadRelativePath(const Setting& item, const Mount& mount, ContainerSpec& spec,
                       ComposeFile& file) {
   const std::vector<Mount> nested = NestedIn(mount, spec, file);
-  Words skipped;
+  Strings skipped;
   for (const Mount& inner : nested) {
     if (mount.volume.empty()) skipped.push_back(inner.source);
   }

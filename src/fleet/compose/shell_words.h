@@ -9,7 +9,7 @@
 namespace stele::fleet::compose {
 
 struct ShellWords {
-  Words words;
+  Strings words;
   bool has_operator = false;  // one of `;&|<>` is not quoted, so the author may expect a shell
 };
 

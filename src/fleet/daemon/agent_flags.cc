@@ -54,7 +54,7 @@ absl::Status ReadHostFlags(const AgentFlags& flags, Host& host) {
   host.arch = LocalArchitecture();
   host.capacity = LocalCapacity();
   for (const std::string& label : flags.labels) {
-    const Words parts = absl::StrSplit(label, absl::MaxSplits('=', 1));
+    const Strings parts = absl::StrSplit(label, absl::MaxSplits('=', 1));
     if (parts.size() != 2 || parts[0].empty()) {
       return BadFlag("label", Quoted(label) + " must be KEY=VALUE");
     }
@@ -83,22 +83,22 @@ absl::Status ReadHostFlags(const AgentFlags& flags, Host& host) {
   return Validate(host);
 }
 
-absl::Status ReadNetworkFlags(const AgentFlags& flags, network::Wishes& wishes) {
-  wishes.is_off = flags.network_mode == "off";
+absl::Status ReadNetworkFlags(const AgentFlags& flags, network::SettingsFromFlags& from_flags) {
+  from_flags.is_off = flags.network_mode == "off";
   for (const network::Mode mode : {network::Mode::kVxlan, network::Mode::kWireguard}) {
-    if (flags.network_mode == network::ModeName(mode)) wishes.mode = mode;
+    if (flags.network_mode == network::ModeName(mode)) from_flags.mode = mode;
   }
-  if (!flags.network_mode.empty() && !wishes.is_off && !wishes.mode) {
+  if (!flags.network_mode.empty() && !from_flags.is_off && !from_flags.mode) {
     return BadFlag("network", Quoted(flags.network_mode) + " must be vxlan, wireguard or off");
   }
   if (!flags.network_range.empty()) {
     const absl::StatusOr<Subnet> range = network::ParseRange(flags.network_range);
     if (!range.ok()) return BadFlag("network-range", range.status().message());
-    wishes.range = *range;
+    from_flags.range = *range;
   }
-  wishes.mtu = flags.network_mtu;
+  from_flags.mtu = flags.network_mtu;
   constexpr int64_t kLowest = network::kMinMtu + network::kTunnelOverhead;
-  if (wishes.mtu == 0 || (wishes.mtu >= kLowest && wishes.mtu <= network::kMaxMtu)) {
+  if (from_flags.mtu == 0 || (from_flags.mtu >= kLowest && from_flags.mtu <= network::kMaxMtu)) {
     return absl::OkStatus();
   }
   return BadFlag("network-mtu",

@@ -9,7 +9,7 @@
 #include "src/command/flags.h"
 #include "src/fleet/agent/agent.h"
 #include "src/fleet/engine/settings.h"
-#include "src/fleet/network/wishes.h"
+#include "src/fleet/network/settings_from_flags.h"
 #include "src/fleet/transfer/backup_settings.h"
 #include "src/fleet/update/settings.h"
 
@@ -35,20 +35,20 @@ struct AgentSettings {
   std::string engine_socket;
   std::string state_directory;
   std::optional<ListenAddress> dns;
-  Words dns_upstreams;
+  Strings dns_upstreams;
   std::string resolv_conf;  // empty if the upstreams are given
   std::optional<ListenAddress> http;
-  network::Wishes network;
-  std::function<Words()> store_endpoints;  // including the members that the client has found
+  network::SettingsFromFlags network;
+  std::function<Strings()> store_endpoints;  // including the members that the client has found
 };
 
 struct AgentFlags {
   std::string name;
   std::string address;
-  Words join;
+  Strings join;
   std::string join_token_file;
   std::string engine;
-  Words labels;
+  Strings labels;
   std::string memory;
   std::string cpus;
   std::string state_dir;
@@ -56,7 +56,7 @@ struct AgentFlags {
   absl::Duration ttl = absl::Seconds(10);
   std::string dns_listen;
   std::string dns_domain = std::string(kDefaultDomain);
-  Words dns_upstreams;
+  Strings dns_upstreams;
   std::string http_listen;
   std::string http_cert;
   std::string http_key;

@@ -32,7 +32,7 @@ pki::ClientFiles FilesOf(const AgentSettings& settings) {
 }
 
 // The key is on the disk before the token is tied to it.
-absl::Status EnrolKey(const Words& members, const pki::Token& token, const std::string& host,
+absl::Status EnrolKey(const Strings& members, const pki::Token& token, const std::string& host,
                       const pki::ClientFiles& files, const std::string& stem) {
   const absl::StatusOr<std::string> signing_request = pki::SigningRequestOfKeyFile(stem + ".key");
   if (!signing_request.ok()) return signing_request.status();
@@ -56,7 +56,7 @@ absl::Status EnrolKey(const Words& members, const pki::Token& token, const std::
 }
 
 // One attempt. It can be repeated with the same token.
-absl::Status EnrolAgent(const Words& members, const pki::Token& token, const std::string& host,
+absl::Status EnrolAgent(const Strings& members, const pki::Token& token, const std::string& host,
                         const pki::ClientFiles& files) {
   const std::string replacement = files.directory + "/joining";
   absl::Status status = EnrolKey(members, token, host, files, files.stem());
@@ -96,7 +96,7 @@ absl::Status EnrolIfNeeded(const AgentFlags& flags, const std::string& host,
 }
 
 // The members also renew a certificate that expired while the host was off.
-[[noreturn]] void KeepRenewed(const Words& members, const pki::ClientFiles& files) {
+[[noreturn]] void KeepRenewed(const Strings& members, const pki::ClientFiles& files) {
   absl::Duration retry_after = kJoinRetryInterval;
   for (absl::Status logged;;) {
     const auto renewal = pki::RenewClient(client::AskJoinPort, members, files);
@@ -153,7 +153,7 @@ client::MemberMemory RememberMembers(const AgentFlags& flags, const AgentSetting
     memory.urls = absl::StrSplit(saved.substr(given.size()), '\n', absl::SkipEmpty());
   }
   memory.save = [path, given, renews = !flags.join.empty(),
-                 files = FilesOf(settings)](const Words& urls) {
+                 files = FilesOf(settings)](const Strings& urls) {
     return pki::WritePrivateFile(path, given + absl::StrJoin(urls, "\n") + "\n").ok() &&
            (!renews || files.WriteEndpoints(urls).ok());
   };

@@ -14,8 +14,8 @@
 namespace stele::fleet {
 namespace {
 
-Words UntestedPrograms(const DockerApi& engine) {
-  Words found;
+Strings UntestedPrograms(const DockerApi& engine) {
+  Strings found;
   if (const absl::StatusOr<Json> about = engine.Call({.url = "/version"});
       about.ok() && about->is_object()) {
     const bool is_podman = TextAt(*about, "/Components/0/Name").starts_with("Podman");
@@ -36,10 +36,10 @@ Words UntestedPrograms(const DockerApi& engine) {
 void KeepSurveyingHost(const TransferContext& context, const BlobStore& blobs) {
   constexpr absl::Duration kInterval = absl::Seconds(10);
   constexpr int64_t kRoundsPerVersionCheck = 60;
-  Words untested;
+  Strings untested;
   for (int64_t round = 0;; ++round, absl::SleepFor(kInterval)) {
     if (round % kRoundsPerVersionCheck == 0) {
-      const Words before = std::exchange(untested, UntestedPrograms(context.docker.api()));
+      const Strings before = std::exchange(untested, UntestedPrograms(context.docker.api()));
       for (const std::string& each : untested) {
         if (!IsAmong(each, before)) context.warn("this host has " + each);
       }

@@ -73,7 +73,7 @@ void ImageApi::OnBody(const std::string& secret, const httplib::Request& request
 void ImageApi::ServeMissing(const std::string& body, httplib::Response& response) const {
   const Json parts = Json::parse(body, nullptr, /*allow_exceptions=*/false);
   if (!parts.is_object()) return Answer(response, 400, "the body must be a JSON object");
-  Words missing;
+  Strings missing;
   int64_t bytes = 0;
   for (const auto& [digest, size] : parts.items()) {
     if (!IsDigest(digest) || !size.is_number_unsigned() || size > int64_t{1} << 40) {

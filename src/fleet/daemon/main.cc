@@ -140,7 +140,7 @@ absl::Status Serve(const AgentFlags& flags, AgentSettings settings, client::Clie
   std::optional<Agent> agent;
   ImageHolder images(
       {host.name, &client, &global}, settings.state_directory, settings.engine_socket,
-      [&loop, &agent](const Words& ids) { loop.Post([&agent, ids] { agent->SetImages(ids); }); });
+      [&loop, &agent](const Strings& ids) { loop.Post([&agent, ids] { agent->SetImages(ids); }); });
   defaults.provide_image = [&images](const std::string& id) {
     return images.Provide(id, "", /*loads=*/true,
                           [](const std::string&, int64_t, int64_t) { return absl::OkStatus(); });
@@ -222,7 +222,7 @@ int Complain(const absl::Status& status, int exit_code) {
   return exit_code;
 }
 
-int Main(const Words& words) {
+int Main(const Strings& words) {
   if (!words.empty() && words.front() == kStandbyArgument) return RunStandby(words);
   AgentFlags own;
   cli::GlobalFlags global;
@@ -235,7 +235,7 @@ int Main(const Words& words) {
   flags.Add("version", &version, "Print the version");
   flags.Add("help", &help, "Show this text");
   flags.Shorthand('h');
-  const absl::StatusOr<Words> arguments = flags.Parse(words);
+  const absl::StatusOr<Strings> arguments = flags.Parse(words);
   if (!arguments.ok() || !arguments->empty()) {
     const std::string problem = arguments.ok() ? "unexpected argument " + Quoted(arguments->front())
                                                : std::string(arguments.status().message());
@@ -263,7 +263,7 @@ int Main(const Words& words) {
   if (!client.ok()) return Complain(client.status(), kUsageError);
   settings->agent.host.release = ReleaseVersion();
   settings->store_endpoints = [&session, &global] {
-    Words endpoints = session.LearnedEndpoints();
+    Strings endpoints = session.LearnedEndpoints();
     endpoints.insert(endpoints.end(), global.endpoints.begin(), global.endpoints.end());
     return endpoints;
   };

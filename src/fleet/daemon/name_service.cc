@@ -71,8 +71,8 @@ absl::StatusOr<std::unique_ptr<DnsServer>> StartDns(const AgentSettings& setting
   const bool serves_containers =
       settings.dns->port == 53 && !address.starts_with("127.") && address != "::1";
   if (serves_containers) {
-    Words arguments = {kStandbyArgument, directory, settings.agent.domain, address,
-                       options.resolv_conf};
+    Strings arguments = {kStandbyArgument, directory, settings.agent.domain, address,
+                         options.resolv_conf};
     arguments.insert(arguments.end(), options.upstreams.begin(), options.upstreams.end());
     if (const absl::Status started = dns::StartStandby(directory, *listeners, arguments);
         !started.ok()) {
@@ -97,13 +97,13 @@ absl::StatusOr<std::unique_ptr<DnsServer>> StartDns(const AgentSettings& setting
   return server;
 }
 
-int RunStandby(const Words& arguments) {
+int RunStandby(const Strings& arguments) {
   if (arguments.size() < kFirstUpstream) return EXIT_FAILURE;
   const std::string& directory = arguments[kDirectory];
   Catalog catalog(arguments[kDomain]);
   dns::StandBy(directory, [&](dns::Listeners listeners) {
     const network::Mirror saved(NetworkDirectory(directory), catalog, LogWarning);
-    const DnsOptions options = {"", Words(arguments.begin() + kFirstUpstream, arguments.end()),
+    const DnsOptions options = {"", Strings(arguments.begin() + kFirstUpstream, arguments.end()),
                                 arguments[kResolvConfPath], arguments[kAdvertised],
                                 ResolverDirectory(directory)};
     return DnsServer::Start(catalog, options, std::move(listeners)).value_or(nullptr);

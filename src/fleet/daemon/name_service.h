@@ -20,6 +20,6 @@ absl::StatusOr<std::unique_ptr<DnsServer>> StartDns(const AgentSettings& setting
                                                     NetworkDefaults& defaults);
 
 // The standby's main function.
-int RunStandby(const Words& arguments);
+int RunStandby(const Strings& arguments);
 
 }  // namespace stele::fleet

@@ -77,14 +77,14 @@ std::vector<const Directory::Service*> Directory::ServicesNamed(const Endpoint& 
   return found;
 }
 
-Words Directory::AddressesOf(const Endpoint& client, const std::string& name) const {
-  Words addresses;
+Strings Directory::AddressesOf(const Endpoint& client, const std::string& name) const {
+  Strings addresses;
   for (const Service* service : ServicesNamed(client, name)) addresses.push_back(service->address);
   if (!addresses.empty()) return addresses;
   constexpr std::string_view kTasks = "tasks.";
   if (name.starts_with(kTasks)) {
     for (const Service* service : ServicesNamed(client, name.substr(kTasks.size()))) {
-      const Words& instances = ValueAt(job_addresses_, service->job.name);
+      const Strings& instances = ValueAt(job_addresses_, service->job.name);
       addresses.insert(addresses.end(), instances.begin(), instances.end());
     }
   } else if (const Endpoint* instance = EndpointAt(ValueAt(instance_addresses_, name))) {
@@ -113,7 +113,7 @@ bool Directory::Hides(const Endpoint& client, const std::string& name) const {
   const auto is_published = [this](const std::string& address) {
     return std::ranges::count(endpoints_.at(address).ports, false, &Port::unpublished) > 0;
   };
-  const Words& instances = ValueAt(job_addresses_, name);
+  const Strings& instances = ValueAt(job_addresses_, name);
   return projects.size() > 1 ||
          (!instances.empty() && std::ranges::none_of(instances, is_published));
 }

@@ -31,7 +31,7 @@ class Directory {
   // The names below are in lower case, without the search domain.
 
   // For the name of a job, `tasks.NAME` or an instance's ID; empty if `client` has no such name.
-  Words AddressesOf(const Endpoint& client, const std::string& name) const;
+  Strings AddressesOf(const Endpoint& client, const std::string& name) const;
   // The job that `client` means by the name; empty if there is none.
   std::string JobNamed(const Endpoint& client, const std::string& name) const;
   // For a name that is none of the client's: whether the catalog's service of that name is another
@@ -46,7 +46,7 @@ class Directory {
   std::map<std::string, Service> services_;               // by job
   std::map<std::string, std::set<std::string>> aliases_;  // the jobs that have a name
   std::map<std::string, Endpoint> endpoints_;             // by address
-  std::map<std::string, Words> job_addresses_;
+  std::map<std::string, Strings> job_addresses_;
   std::map<std::string, std::string> instance_addresses_;
 };
 

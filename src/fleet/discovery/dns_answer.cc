@@ -55,14 +55,14 @@ class Lookup {
         now_(query.now) {}
 
   // The part of `path` below the domain; none if it is outside.
-  static std::optional<Words> InDomain(const Catalog& catalog, const Words& path) {
-    const Words domain = PathOfName(catalog.domain());
+  static std::optional<Strings> InDomain(const Catalog& catalog, const Strings& path) {
+    const Strings domain = PathOfName(catalog.domain());
     const auto [domain_end, rest] = std::ranges::mismatch(domain, path);
     if (domain_end != domain.end()) return std::nullopt;
-    return Words(rest, path.end());
+    return Strings(rest, path.end());
   }
 
-  void Fill(const Words& path, Response& response) const {
+  void Fill(const Strings& path, Response& response) const {
     response.authoritative = true;
     if (path.empty()) {
       FillApex(response);
@@ -82,14 +82,14 @@ class Lookup {
   }
 
   // Answers a container on the network, unless the name means to it what it means to everybody.
-  bool FillFor(const Directory& directory, const Endpoint& client, const Words& whole_path,
+  bool FillFor(const Directory& directory, const Endpoint& client, const Strings& whole_path,
                Response& response) const {
-    const std::optional<Words> path = InDomain(catalog_, whole_path);
-    const Words addresses = directory.AddressesOf(client, NameOfPath(path.value_or(whole_path)));
+    const std::optional<Strings> path = InDomain(catalog_, whole_path);
+    const Strings addresses = directory.AddressesOf(client, NameOfPath(path.value_or(whole_path)));
     const std::string service = path && !path->empty() ? path->front() : "";
     const std::string job = directory.JobNamed(client, service);
     if (!job.empty() && (addresses.empty() || type_ == LDNS_RR_TYPE_SRV)) {
-      Words in_job = *path;
+      Strings in_job = *path;
       in_job.front() = job;
       Fill(in_job, response);
       if (!addresses.empty()) response.code = LDNS_RCODE_NOERROR;
@@ -113,7 +113,7 @@ class Lookup {
 
  private:
   // The address that a name below in-addr.arpa stands for.
-  static std::string Reversed(const Words& path) {
+  static std::string Reversed(const Strings& path) {
     if (path.size() < 2 || path[0] != "arpa" || path[1] != "in-addr") return "";
     return absl::StrJoin(path.begin() + 2, path.end(), ".");
   }
@@ -134,7 +134,7 @@ class Lookup {
   }
 
   // `_http._tcp.web` has the SRV records of `web`, and `_tcp.web` exists without records.
-  void FillDerivedName(Words path, Response& response) const {
+  void FillDerivedName(Strings path, Response& response) const {
     const auto ends_with_protocol = [&path] {
       return path.size() > 1 && (path.back() == "_tcp" || path.back() == "_udp");
     };
@@ -182,10 +182,10 @@ class Lookup {
   ServiceRecords Flattened(ServiceRecords records) const {
     constexpr size_t kMaxAliases = 32;
     ServiceRecords flat;
-    std::set<Words> followed;
+    std::set<Strings> followed;
     for (size_t i = 0; i < records.size(); ++i) {
       ServiceRecord record = std::move(records[i]);
-      const std::optional<Words> alias =
+      const std::optional<Strings> alias =
           IsIpAddress(record.host) ? std::nullopt : InDomain(catalog_, PathOfName(record.host));
       if (!alias) {
         record.port = 0;
@@ -288,7 +288,7 @@ std::string Resolve(const Catalog& catalog, const Directory* directory, const Qu
   const size_t max_answers =
       std::min(kMaxAnswers, ReplyLimit(packet, query.over_tcp) / kMinRecordBytes + 1);
   const Lookup lookup(catalog, *question, max_answers, query);
-  const Words whole_path = PathOfOwner(*question);
+  const Strings whole_path = PathOfOwner(*question);
   const Endpoint* client =
       directory == nullptr ? nullptr : directory->EndpointAt(query.client_address);
   if (client != nullptr) {
@@ -297,7 +297,7 @@ std::string Resolve(const Catalog& catalog, const Directory* directory, const Qu
     if (lookup.FillFor(*directory, *client, whole_path, response)) return "";
   }
   const bool may_forward = query.may_forward && (client == nullptr || ReachesOutside(*client));
-  const std::optional<Words> path = Lookup::InDomain(catalog, whole_path);
+  const std::optional<Strings> path = Lookup::InDomain(catalog, whole_path);
   if (!path) {
     if (!may_forward) return fail(LDNS_RCODE_REFUSED);
     response.code = LDNS_RCODE_SERVFAIL;

@@ -71,9 +71,9 @@ const ldns_rr* QuestionOf(const ldns_pkt& packet) {
   return ldns_rr_list_rr_count(questions) == 1 ? ldns_rr_list_rr(questions, 0) : nullptr;
 }
 
-Words PathOfOwner(const ldns_rr& record) {
+Strings PathOfOwner(const ldns_rr& record) {
   const ldns_rdf* name = ldns_rr_owner(&record);
-  Words path;
+  Strings path;
   for (uint8_t i = ldns_dname_label_count(name); i-- > 0;) {
     const Field label(ldns_dname_label(name, i));
     const uint8_t* data = ldns_rdf_data(label.get());  // the length, then the characters

@@ -32,7 +32,7 @@ std::string WireOf(const ldns_pkt& packet);
 const ldns_rr* QuestionOf(const ldns_pkt& packet);
 
 // The name of a record as a path (see service_record.h).
-Words PathOfOwner(const ldns_rr& record);
+Strings PathOfOwner(const ldns_rr& record);
 
 // `name` must be valid.
 Field NameField(const std::string& name);

@@ -36,7 +36,7 @@ struct Connection {
 };
 
 // Leaves out those that are the server at `own`.
-absl::StatusOr<std::vector<SocketAddress>> ParseUpstreams(const Words& texts,
+absl::StatusOr<std::vector<SocketAddress>> ParseUpstreams(const Strings& texts,
                                                           const SocketAddress& own) {
   const std::vector<Interface> interfaces = ReadInterfaces();
   std::vector<SocketAddress> upstreams;
@@ -197,7 +197,7 @@ class PollingServer final : public DnsServer {
   std::vector<SocketAddress> OwnUpstreams(const std::string& client) const {
     const std::shared_ptr<const Directory> directory = catalog_.directory();
     if (directory == nullptr || directory->EndpointAt(client) == nullptr) return {};
-    const Words listed = UpstreamsIn(
+    const Strings listed = UpstreamsIn(
         ContentOf(absl::StrCat(options_.resolver_directory, "/", client, ".upstreams")));
     if (listed.empty()) return {};
     return ParseUpstreams(listed, listeners_.address).value_or(std::vector<SocketAddress>());
@@ -206,7 +206,7 @@ class PollingServer final : public DnsServer {
   void FollowResolvConf() {
     if (options_.resolv_conf.empty() || Clock::now() < read_resolv_conf_after_) return;
     read_resolv_conf_after_ = Clock::now() + std::chrono::seconds(1);
-    Words listed = UpstreamsIn(ContentOf(options_.resolv_conf));
+    Strings listed = UpstreamsIn(ContentOf(options_.resolv_conf));
     // A file without servers is being rewritten, or the network is down.
     if (listed.empty() || listed == listed_upstreams_) return;
     auto upstreams = ParseUpstreams(listed, listeners_.address);
@@ -235,7 +235,7 @@ class PollingServer final : public DnsServer {
   Clock::time_point accept_after_;
   std::vector<Interface> interfaces_;
   Clock::time_point interfaces_read_at_;
-  Words listed_upstreams_;  // in the resolv.conf
+  Strings listed_upstreams_;  // in the resolv.conf
   Clock::time_point read_resolv_conf_after_;
   ReplyBudget budget_;
   std::atomic<bool> is_finishing_ = false;
@@ -271,11 +271,11 @@ absl::StatusOr<std::unique_ptr<DnsServer>> DnsServer::Start(const Catalog& catal
                                               std::move(forwarder), std::move(stop));
 }
 
-Words UpstreamsIn(const std::string& resolv_conf_text) {
-  Words upstreams;
+Strings UpstreamsIn(const std::string& resolv_conf_text) {
+  Strings upstreams;
   for (const absl::string_view line : absl::StrSplit(resolv_conf_text, '\n')) {
-    const Words words = absl::StrSplit(line.substr(0, line.find_first_of("#;")),
-                                       absl::ByAnyChar(" \t\r"), absl::SkipEmpty());
+    const Strings words = absl::StrSplit(line.substr(0, line.find_first_of("#;")),
+                                         absl::ByAnyChar(" \t\r"), absl::SkipEmpty());
     if (words.size() >= 2 && words[0] == "nameserver" && dns::ParseServerAddress(words[1]).ok()) {
       upstreams.push_back(words[1]);
     }

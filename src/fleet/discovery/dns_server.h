@@ -14,7 +14,7 @@ namespace stele::fleet {
 struct DnsOptions {
   std::string listen;  // IP:PORT; port 0 picks a free one
   // IP[:PORT]. Those that are this server itself are dropped. Without any, other names are refused.
-  Words upstreams = {};
+  Strings upstreams = {};
   // If not empty, the upstreams are those in this file, whose changes are followed.
   std::string resolv_conf = {};
   // The IP address that the domain's NS record leads to.
@@ -44,6 +44,6 @@ class DnsServer {
 };
 
 // The valid addresses in the `nameserver` lines of a resolv.conf.
-Words UpstreamsIn(const std::string& resolv_conf_text);
+Strings UpstreamsIn(const std::string& resolv_conf_text);
 
 }  // namespace stele::fleet

@@ -84,7 +84,7 @@ bool PassSockets(const Descriptor& agent) {
 }
 
 // Returns 0 or an errno.
-int SpawnSelf(Words& words, const std::array<int, kFirstUnused - kUdpSocket>& inherited) {
+int SpawnSelf(Strings& words, const std::array<int, kFirstUnused - kUdpSocket>& inherited) {
   std::vector<int> descriptors(kUdpSocket, -1);
   descriptors.insert(descriptors.end(), inherited.begin(), inherited.end());
   pid_t pid = 0;
@@ -107,7 +107,7 @@ std::optional<Listeners> TakeFromStandby(const std::string& directory, const std
 }
 
 absl::Status StartStandby(const std::string& directory, const Listeners& listeners,
-                          Words arguments) {
+                          Strings arguments) {
   unlink(absl::StrCat(directory, "/", kHandoverFile).c_str());
   const Descriptor handover = HandoverSocket(directory, bind);
   std::array<int, 2> ends = {-1, -1};  // the second stays open until this process ends

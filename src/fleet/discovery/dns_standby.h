@@ -18,7 +18,7 @@ std::optional<Listeners> TakeFromStandby(const std::string& directory, const std
 
 // Runs this program again with `arguments`, which must lead it to StandBy.
 absl::Status StartStandby(const std::string& directory, const Listeners& listeners,
-                          Words arguments);
+                          Strings arguments);
 
 // Waits for the end of the agent, and then runs the server that `serve` returns. Returns when the
 // next agent has come, or the state directory is gone.

@@ -17,11 +17,11 @@ namespace {
 constexpr char kResolvConf[] = "/etc/resolv.conf";
 
 // As in the C library, the last `search` or `domain` line counts.
-Words SearchDomainsIn(const std::string& resolv_conf_text) {
-  Words domains;
+Strings SearchDomainsIn(const std::string& resolv_conf_text) {
+  Strings domains;
   for (const absl::string_view line : absl::StrSplit(resolv_conf_text, '\n')) {
-    const Words words = absl::StrSplit(line.substr(0, line.find_first_of("#;")),
-                                       absl::ByAnyChar(" \t\r"), absl::SkipEmpty());
+    const Strings words = absl::StrSplit(line.substr(0, line.find_first_of("#;")),
+                                         absl::ByAnyChar(" \t\r"), absl::SkipEmpty());
     if (words.size() >= 2 && (words[0] == "search" || words[0] == "domain")) {
       domains.assign(words.begin() + 1, words.end());
     }
@@ -29,8 +29,8 @@ Words SearchDomainsIn(const std::string& resolv_conf_text) {
   return domains;
 }
 
-Words SearchDomains(const EngineOptions& options, const NetworkDefaults& defaults) {
-  Words domains = options.dns_search;
+Strings SearchDomains(const EngineOptions& options, const NetworkDefaults& defaults) {
+  Strings domains = options.dns_search;
   if (domains.empty() && !defaults.dns_server.empty()) {
     domains = SearchDomainsIn(ContentOf(defaults.host_resolv_conf));
     std::erase(domains, defaults.dns_domain);
@@ -40,7 +40,7 @@ Words SearchDomains(const EngineOptions& options, const NetworkDefaults& default
   return domains;
 }
 
-std::string ResolverLine(const char* keyword, Words words) {
+std::string ResolverLine(const char* keyword, Strings words) {
   std::erase_if(words,
                 [](const auto& word) { return !std::ranges::all_of(word, absl::ascii_isgraph); });
   return words.empty() ? "" : absl::StrCat(keyword, " ", absl::StrJoin(words, " "), "\n");
@@ -90,8 +90,8 @@ void AddDns(const Assignment& assignment, const NetworkDefaults& defaults, Json&
   const EngineOptions& options = assignment.container.options;
   const bool uses_agent =
       !defaults.dns_server.empty() && (options.dns.empty() || !assignment.address.empty());
-  const Words servers = uses_agent ? Words{defaults.dns_server} : options.dns;
-  const Words domains = SearchDomains(options, defaults);
+  const Strings servers = uses_agent ? Strings{defaults.dns_server} : options.dns;
+  const Strings domains = SearchDomains(options, defaults);
   if (!servers.empty()) host["Dns"] = servers;
   if (!domains.empty()) host["DnsSearch"] = domains;
   if (!options.dns_options.empty()) host["DnsOptions"] = options.dns_options;
@@ -121,7 +121,7 @@ void AddNetwork(const Assignment& assignment, const NetworkDefaults& defaults, J
         {"IPAMConfig", {{"IPv4Address", assignment.address}}}, {"MacAddress", address->Mac()}};
   }
   for (const Port& port : spec.ports) {
-    if (address && (IsEntrance(port) || port.unpublished)) continue;
+    if (address && (IsIngressPort(port) || port.unpublished)) continue;
     const std::string name = absl::StrCat(port.container, "/", port.protocol);
     body["ExposedPorts"][name] = Json::object();
     host["PortBindings"][name].push_back(

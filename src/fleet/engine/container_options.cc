@@ -11,7 +11,7 @@
 namespace stele::fleet {
 namespace {
 
-void AddBind(const std::string& source, const std::string& target, const Words& options,
+void AddBind(const std::string& source, const std::string& target, const Strings& options,
              Json& host) {
   host["Binds"].push_back(
       absl::StrCat(source, ":", target, options.empty() ? "" : ":", absl::StrJoin(options, ",")));
@@ -19,13 +19,13 @@ void AddBind(const std::string& source, const std::string& target, const Words& 
 
 }  // namespace
 
-void AddMounts(const Assignment& assignment, const StringMap& paths, const Words& image_volumes,
+void AddMounts(const Assignment& assignment, const StringMap& paths, const Strings& image_volumes,
                Json& host) {
   const ContainerSpec& spec = assignment.container;
   StringMap unmounted = paths;
-  Words unnamed = image_volumes;
+  Strings unnamed = image_volumes;
   for (const Mount& mount : spec.mounts) {
-    Words options = mount.options;
+    Strings options = mount.options;
     std::erase(unnamed, mount.target);
     if (mount.read_only) options.insert(options.begin(), "ro");
     if (mount.type == Mount::Type::kTmpfs) {
@@ -53,7 +53,7 @@ void AddOptions(const EngineOptions& options, Json& host) {
     host["Ulimits"].push_back({{"Name", limit.name}, {"Soft", limit.soft}, {"Hard", limit.hard}});
   }
   for (const std::string& device : options.devices) {
-    Words parts = absl::StrSplit(device, ':');
+    Strings parts = absl::StrSplit(device, ':');
     parts.resize(3);
     host["Devices"].push_back(
         {{"PathOnHost", parts[0]}, {"PathInContainer", parts[1]}, {"CgroupPermissions", parts[2]}});

@@ -11,7 +11,7 @@ namespace stele::fleet {
 
 // These add to the HostConfig of /containers/create. `paths` has the host path for each target that
 // the agent provides itself.
-void AddMounts(const Assignment& assignment, const StringMap& paths, const Words& image_volumes,
+void AddMounts(const Assignment& assignment, const StringMap& paths, const Strings& image_volumes,
                Json& host);
 void AddOptions(const EngineOptions& options, Json& host);
 // `default_driver` is the engine's; empty for podman, which takes a size with any driver.

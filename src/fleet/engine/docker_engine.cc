@@ -15,7 +15,7 @@
 #include "src/fleet/engine/default_bridge.h"
 #include "src/fleet/engine/former_names.h"
 #include "src/fleet/engine/other_writers.h"
-#include "src/fleet/model/visitor_ports.h"
+#include "src/fleet/model/traffic_ports.h"
 #include "src/fleet/model/volume_records.h"
 
 namespace stele::fleet {
@@ -51,7 +51,7 @@ std::string DockerEngine::PathOf(const std::string& instance) const {
 
 absl::StatusOr<std::vector<Container>> DockerEngine::List() const { return ListWith({}); }
 
-absl::StatusOr<std::vector<Container>> DockerEngine::ListWith(const Words& labels) const {
+absl::StatusOr<std::vector<Container>> DockerEngine::ListWith(const Strings& labels) const {
   const absl::StatusOr<Json> entries =
       ListAndAdopt(api_, defaults_.state_directory, defaults_.host, labels);
   if (!entries.ok()) return entries.status();
@@ -273,7 +273,7 @@ absl::Status DockerEngine::CheckListens(const std::string& instance) const {
                                       : absl::UnknownError("it has no open port");
 }
 
-absl::Status DockerEngine::Exec(const std::string& instance, const Words& command,
+absl::Status DockerEngine::Exec(const std::string& instance, const Strings& command,
                                 absl::Duration timeout) const {
   if (absl::Status idle = CheckNoOverdueCommand(instance); !idle.ok()) return idle;
   const Json request = {{"Cmd", command}, {"AttachStdout", true}, {"AttachStderr", true}};
@@ -326,8 +326,8 @@ absl::Status DockerEngine::Logs(const std::string& instance, int64_t tail, bool 
 
 absl::Status DockerEngine::WatchExits(const OnData& on_data) const {
   // Docker's names for the two events, and podman's.
-  const Json filters = {{"type", Words{"container"}},
-                        {"event", Words{"die", "destroy", "died", "remove"}}};
+  const Json filters = {{"type", Strings{"container"}},
+                        {"event", Strings{"die", "destroy", "died", "remove"}}};
   return api_.Call({.url = "/events?filters=" + UrlEscaped(JsonText(filters)), .on_data = on_data})
       .status();
 }

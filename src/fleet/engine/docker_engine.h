@@ -42,7 +42,7 @@ class DockerEngine {
   absl::Status SaveMark(const SavedMark& mark) const;
   // Runs a command in the container. OK if it exits with 0. The API cannot end a command, so this
   // fails without starting another while one that has timed out is still running.
-  absl::Status Exec(const std::string& instance, const Words& command,
+  absl::Status Exec(const std::string& instance, const Strings& command,
                     absl::Duration timeout) const;
   // OK if the container listens on a TCP port that is not on loopback.
   absl::Status CheckListens(const std::string& instance) const;
@@ -60,7 +60,7 @@ class DockerEngine {
  private:
   absl::Status CheckNoOverdueCommand(const std::string& instance) const;
   void ForgetChecks(const std::string& instance) const;
-  absl::StatusOr<std::vector<Container>> ListWith(const Words& labels) const;
+  absl::StatusOr<std::vector<Container>> ListWith(const Strings& labels) const;
   absl::Status Create(const Assignment& assignment, const StringMap& paths) const;
   absl::Status CheckFilledVolumes(const Assignment& assignment) const;
   absl::Status KeepOwners(const Assignment& assignment) const;

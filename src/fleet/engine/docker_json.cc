@@ -48,8 +48,8 @@ Json EnvironmentOf(const Assignment& assignment) {
   return list;
 }
 
-Words WordsAt(const Json& json, const char* path) {
-  Words words;
+Strings WordsAt(const Json& json, const char* path) {
+  Strings words;
   FromJson(MemberAt(json, path), words);
   return words;
 }
@@ -65,23 +65,23 @@ void AddCommand(const Assignment& assignment, const Json& image, Json& body) {
   if (!spec.exclusive) {
     // The API clears the image's entrypoint only for a list with one empty word.
     if (spec.entrypoint) {
-      body["Entrypoint"] = spec.entrypoint->empty() ? Words{""} : *spec.entrypoint;
+      body["Entrypoint"] = spec.entrypoint->empty() ? Strings{""} : *spec.entrypoint;
     }
     if (!spec.command.empty()) body["Cmd"] = spec.command;
     return;
   }
-  Words words = spec.entrypoint.value_or(WordsAt(image, "/Config/Entrypoint"));
-  const Words arguments =
+  Strings words = spec.entrypoint.value_or(WordsAt(image, "/Config/Entrypoint"));
+  const Strings arguments =
       spec.command.empty() && !spec.entrypoint ? WordsAt(image, "/Config/Cmd") : spec.command;
   words.insert(words.end(), arguments.begin(), arguments.end());
-  body["Entrypoint"] = Words{absl::StrCat(fence::kDirectory, "/", fence::kProgram),
-                             absl::StrCat(fence::kDirectory, "/", assignment.id, fence::kSuffix)};
+  body["Entrypoint"] = Strings{absl::StrCat(fence::kDirectory, "/", fence::kProgram),
+                               absl::StrCat(fence::kDirectory, "/", assignment.id, fence::kSuffix)};
   body["Cmd"] = words;
 }
 
 // The image's HEALTHCHECK with the job's own times, unless the job has a check or wants none.
 std::optional<HealthCheck> HealthOfImage(const Json& image, HealthCheck check) {
-  const Words test = WordsAt(image, "/Config/Healthcheck/Test");
+  const Strings test = WordsAt(image, "/Config/Healthcheck/Test");
   if (check.disabled || !check.command.empty() || !check.http_path.empty() || test.size() < 2) {
     return std::nullopt;
   }
@@ -119,8 +119,8 @@ std::string ImageNameOf(const Assignment& assignment) {
   return assignment.image.empty() ? assignment.container.image : assignment.image;
 }
 
-Words VolumesOfImage(const Json& image) {
-  Words targets;
+Strings VolumesOfImage(const Json& image) {
+  Strings targets;
   const Json& volumes = MemberAt(image, "/Config/Volumes");
   if (!volumes.is_object()) return targets;
   for (const auto& [path, nothing] : volumes.items()) {
@@ -145,7 +145,7 @@ Json CreateBody(const Assignment& assignment, const ContainerDefaults& defaults,
   if (spec.options.stdin_open) body["OpenStdin"] = true;
   if (const std::optional<HealthCheck> check = HealthOfImage(prepared.image, spec.health)) {
     body["Labels"][kHealthLabel] = Encode(*check);
-    body["Healthcheck"]["Test"] = Words{"NONE"};  // the agent runs it
+    body["Healthcheck"]["Test"] = Strings{"NONE"};  // the agent runs it
   }
   for (const Mount& mount : spec.mounts) {
     if (IsAnonymous(mount) && spec.disposable) body["Volumes"][mount.target] = Json::object();

@@ -41,7 +41,7 @@ struct Preparation {     // NOLINT(bugprone-exception-escape): the members of Js
 
 // That of a pushed image, or the digest if the version has one, or else the tag.
 std::string ImageNameOf(const Assignment& assignment);
-Words VolumesOfImage(const Json& image);
+Strings VolumesOfImage(const Json& image);
 
 Json CreateBody(const Assignment& assignment, const ContainerDefaults& defaults,
                 const Preparation& prepared);

@@ -10,7 +10,7 @@ namespace {
 constexpr char kFormerNames[] = "former-names";
 
 absl::StatusOr<Json> ContainersOfHost(const DockerApi& api, const std::string& host,
-                                      const Words& labels) {
+                                      const Strings& labels) {
   Json filters = {{"label", labels}};
   filters["label"].push_back(absl::StrCat(kHostLabel, "=", host));
   absl::StatusOr<Json> entries =
@@ -36,7 +36,7 @@ absl::Status AddFormerName(const std::filesystem::path& state, const std::string
 }
 
 absl::StatusOr<Json> ListAndAdopt(const DockerApi& api, const std::filesystem::path& state,
-                                  const std::string& host, const Words& labels) {
+                                  const std::string& host, const Strings& labels) {
   absl::StatusOr<Json> all = ContainersOfHost(api, host, labels);
   if (!all.ok()) return all;
   std::error_code ignored;

@@ -13,6 +13,6 @@ absl::Status AddFormerName(const std::filesystem::path& state, const std::string
 // The engine's entries for the containers of `host` and of its former names that have all `labels`.
 // Renames the latter, so that the agent treats them as its own, and forgets a name that has none.
 absl::StatusOr<Json> ListAndAdopt(const DockerApi& api, const std::filesystem::path& state,
-                                  const std::string& host, const Words& labels);
+                                  const std::string& host, const Strings& labels);
 
 }  // namespace stele::fleet

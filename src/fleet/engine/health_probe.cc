@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/command/checks/url_probe.h"
 #include "src/fleet/model/text.h"
-#include "src/fleet/model/visitor_ports.h"
+#include "src/fleet/model/traffic_ports.h"
 
 namespace stele::fleet {
 

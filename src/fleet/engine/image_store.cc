@@ -36,7 +36,7 @@ std::string WithTag(const std::string& image) {
 }
 
 std::string DigestOf(const Json& about, const std::string& image) {
-  Words references;
+  Strings references;
   FromJson(MemberAt(about, "/RepoDigests"), references);
   std::ranges::sort(references);
   for (const std::string& reference : references) {
@@ -57,10 +57,10 @@ std::string EncodeImageList(const std::vector<PulledImage>& images) {
   return JsonText(ToJson(images));
 }
 
-Words ExpiredImages(std::vector<PulledImage> images, absl::Duration keep, absl::Time now) {
+Strings ExpiredImages(std::vector<PulledImage> images, absl::Duration keep, absl::Time now) {
   std::ranges::sort(images, std::greater<>(), &PulledImage::used_at);
   std::map<std::string, int> unused;
-  Words expired;
+  Strings expired;
   for (const PulledImage& image : images) {
     if (now - image.used_at < kImageGrace) continue;
     if (++unused[image.repository] > kUnusedPerRepository || now - image.used_at >= keep) {

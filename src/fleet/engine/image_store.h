@@ -27,7 +27,7 @@ std::string EncodeImageList(const std::vector<PulledImage>& images);
 
 // The IDs of the images that have been out of use for `keep`, and of all but the latest few of a
 // repository. Pure.
-Words ExpiredImages(std::vector<PulledImage> images, absl::Duration keep, absl::Time now);
+Strings ExpiredImages(std::vector<PulledImage> images, absl::Duration keep, absl::Time now);
 
 class ImageStore {
  public:

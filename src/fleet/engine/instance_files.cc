@@ -128,8 +128,8 @@ void InstanceFiles::Remove(const std::string& instance) const {
   }
 }
 
-Words InstanceFiles::StandIns() const {
-  Words names;
+Strings InstanceFiles::StandIns() const {
+  Strings names;
   std::error_code ignored;
   for (const fs::directory_entry& entry : fs::directory_iterator(state_ / "data", ignored)) {
     const std::string name = entry.path().filename();

@@ -27,7 +27,7 @@ class InstanceFiles {
   // Keeps the instance's data and output.
   void Remove(const std::string& instance) const;
 
-  Words StandIns() const;
+  Strings StandIns() const;
   absl::Status RemoveStandIn(const std::string& name) const;
 
   // Only the latest few are kept.

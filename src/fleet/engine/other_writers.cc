@@ -58,14 +58,14 @@ absl::Status CheckWriters(const DockerApi& api, const std::string& host,
 }  // namespace
 
 absl::Status CheckNoOtherWriter(const DockerApi& api, const std::string& host,
-                                const Words& volumes) {
+                                const Strings& volumes) {
   std::vector<Volume> named;
   for (const std::string& name : volumes) named.push_back({.host = host, .name = name});
   return CheckWriters(api, host, named, "");
 }
 
 absl::Status CheckNoOtherWriter(const DockerApi& api, const Assignment& assignment) {
-  Words written = WrittenVolumes(assignment.job, assignment.container);
+  Strings written = WrittenVolumes(assignment.job, assignment.container);
   for (const auto& [target, name] : assignment.image_volumes.value_or(StringMap())) {
     written.push_back(name);
   }

@@ -10,7 +10,7 @@ namespace stele::fleet {
 
 // For a consistent copy of the volumes.
 absl::Status CheckNoOtherWriter(const DockerApi& api, const std::string& host,
-                                const Words& volumes);
+                                const Strings& volumes);
 // Before a start. External volumes and host paths are meant to be shared, so for those only
 // containers of the same job count. A container that no agent made only causes a warning.
 absl::Status CheckNoOtherWriter(const DockerApi& api, const Assignment& assignment);

@@ -25,7 +25,7 @@ void RecoverEntry(const std::string& place, const std::string& name, const std::
                   StringMap& sent) {
   std::array<char, 256> value = {};
   lgetxattr(Below(place, path).c_str(), kSentAttribute, value.data(), value.size() - 1);
-  const Words parts = absl::StrSplit(value.data(), ',');
+  const Strings parts = absl::StrSplit(value.data(), ',');
   if (parts.size() != 3 || parts[0] != ShortHash(Below(name, path))) return;
   sent[path] = parts[1];
   sent["/f/" + path] = parts[2];
@@ -53,7 +53,7 @@ class Seeder {
       : tree_(tree), name_(std::move(name)), sent_(sent) {}
 
   absl::Status RemoveUnsent(const FileSet& set) {
-    Words directories;
+    Strings directories;
     for (const auto& [key, value] : StringMap(sent_)) {
       if (key.starts_with("/d/") && key != "/d/") directories.push_back(key.substr(3));
       if (key.empty() || key.starts_with('/') ||
@@ -159,11 +159,11 @@ absl::Status RecoverSentList(const std::filesystem::path& place, const std::stri
   return sent.empty() ? absl::OkStatus() : WriteDurably(list, JsonText(ToJson(sent)));
 }
 
-Words KeptFileWarnings(const std::filesystem::path& place, const std::filesystem::path& copy) {
+Strings KeptFileWarnings(const std::filesystem::path& place, const std::filesystem::path& copy) {
   const absl::StatusOr<FileTree> tree = FileTree::Open(copy.parent_path());
   if (!tree.ok()) return {};
   const StringMap recovered = ParseSentList(ContentOf(copy.string() + kSentSuffix));
-  Words warnings;
+  Strings warnings;
   for (const auto& [path, hash] : ParseSentList(ContentOf(place.string() + kSentSuffix))) {
     if (path.starts_with('/') || recovered.contains(path)) continue;
     const std::optional<std::string> content = tree->Read(Below(copy.filename(), path));

@@ -29,6 +29,6 @@ absl::Status SeedVolume(const FileTree& tree, const std::string& name, const Fil
 absl::Status RecoverSentList(const std::filesystem::path& place, const std::string& name);
 // A warning for each file that was sent to the volume at `place`, and that no longer follows the
 // project once `copy` replaces that volume.
-Words KeptFileWarnings(const std::filesystem::path& place, const std::filesystem::path& copy);
+Strings KeptFileWarnings(const std::filesystem::path& place, const std::filesystem::path& copy);
 
 }  // namespace stele::fleet

@@ -15,7 +15,7 @@ struct EngineSettings {
   std::string log_size = "20m";
   absl::Duration keep_images = absl::Hours(7 * 24);
   std::string secret_key_file = {};
-  Words allowed_volumes = {};
+  Strings allowed_volumes = {};
 
   // 0: no limit.
   int64_t log_bytes() const;

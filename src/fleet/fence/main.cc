@@ -16,7 +16,7 @@
 
 namespace {
 
-namespace fence = stele::fleet::fence;
+namespace fence = stele::fence;
 
 constexpr int kUsageExit = 2;
 constexpr int kCannotRunExit = 127;

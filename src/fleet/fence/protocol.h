@@ -8,7 +8,7 @@
 
 #include <cstdint>
 
-namespace stele::fleet::fence {
+namespace stele::fence {
 
 // In the container: the directory with the program and the deadline files.
 inline constexpr char kDirectory[] = "/.stele";
@@ -21,4 +21,4 @@ inline constexpr int64_t kGraceMs = 1500;
 // The container's exit code when the fence has ended it.
 inline constexpr int kExitCode = 199;
 
-}  // namespace stele::fleet::fence
+}  // namespace stele::fence

@@ -10,7 +10,7 @@
 #include "src/fleet/images/copies.h"
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/model/text.h"
-#include "src/fleet/model/visitor_ports.h"
+#include "src/fleet/model/traffic_ports.h"
 #include "src/fleet/network/view.h"
 
 namespace stele::fleet {

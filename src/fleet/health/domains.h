@@ -17,9 +17,9 @@ struct DomainState {
   std::string state = "http";
   std::string issuer = {};  // the URL of the CA, or `own`; empty without a certificate
   std::optional<absl::Time> expires = {};
-  Words hosts = {};    // those that serve it as the state says
-  Words lagging = {};  // those whose proxy has yet to follow the last change
-  Words failing = {};  // those with a fault, which is a finding of the network
+  Strings hosts = {};    // those that serve it as the state says
+  Strings lagging = {};  // those whose proxy has yet to follow the last change
+  Strings failing = {};  // those with a fault, which is a finding of the network
   bool is_being_ordered = false;
   bool is_outdated = false;  // its certificate is from another CA, or has another secret key
   std::optional<Finding> problem = {};

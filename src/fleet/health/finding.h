@@ -16,7 +16,7 @@ struct Finding {
   std::string fix;         // may be followed by lines of commands
   bool is_problem = true;  // false: worth knowing, but the fleet can still be healthy
   // These two are for the network.
-  Words hosts = {};  // for traffic between two, the source comes first
+  Strings hosts = {};  // for traffic between two, the source comes first
   std::string job = {};
 };
 

@@ -26,8 +26,8 @@ bool IsSafeInShell(const std::string& text) {
   });
 }
 
-std::string CommandFor(const Words& firewalls, const Openings& openings, int64_t port = 0) {
-  Words calls;
+std::string CommandFor(const Strings& firewalls, const Openings& openings, int64_t port = 0) {
+  Strings calls;
   for (const std::string& firewall : firewalls) {
     const std::pair<std::string, std::string> parts =
         absl::StrSplit(firewall, absl::MaxSplits(' ', 1));
@@ -49,7 +49,7 @@ std::string CommandFor(const Words& firewalls, const Openings& openings, int64_t
 
 }  // namespace
 
-std::string OpenTunnelCommand(const Words& firewalls, int64_t port) {
+std::string OpenTunnelCommand(const Strings& firewalls, int64_t port) {
   return CommandFor(firewalls,
                     {{"ufw", "prepend allow $port/udp"},
                      {"ufw", "prepend allow out $port/udp"},
@@ -61,7 +61,7 @@ std::string OpenTunnelCommand(const Words& firewalls, int64_t port) {
                     port);
 }
 
-std::string OpenTcpPortCommand(const Words& firewalls, int64_t port) {
+std::string OpenTcpPortCommand(const Strings& firewalls, int64_t port) {
   return CommandFor(firewalls,
                     {{"ufw", "allow $port/tcp"},
                      {"firewalld", "--add-port=$port/tcp"},
@@ -70,7 +70,7 @@ std::string OpenTcpPortCommand(const Words& firewalls, int64_t port) {
                     port);
 }
 
-std::string OpenDnsCommand(const Words& firewalls) {
+std::string OpenDnsCommand(const Strings& firewalls) {
   return CommandFor(firewalls,
                     {{"ufw", "prepend allow in on stelenet0 to any port 53"},
                      {"firewalld", kTrustedZone},
@@ -79,7 +79,7 @@ std::string OpenDnsCommand(const Words& firewalls) {
                      {"input", "iifname stelenet0 meta l4proto { tcp, udp } th dport 53"}});
 }
 
-std::string OpenForwardingCommand(const Words& firewalls) {
+std::string OpenForwardingCommand(const Strings& firewalls) {
   return CommandFor(firewalls, {{"ufw", "route prepend allow in on stelenet+"},
                                 {"ufw", "route prepend allow out on stelenet+"},
                                 {"firewalld", kTrustedZone},

@@ -190,11 +190,11 @@ Finding AboutMissingNetwork(const FleetState& state, const Host& host) {
           is_needed ? "correct that, or move its instances: stele fleet drain " + host.name
                     : "correct that if the host should run services of Compose files",
           is_needed || host.network.tests,
-          is_needed ? Words{host.name} : Words()};
+          is_needed ? Strings{host.name} : Strings()};
 }
 
 // Most hosts say the same about a port, so they share one finding.
-Finding AboutPort(const std::string& job, const std::string& detail, const Words& hosts) {
+Finding AboutPort(const std::string& job, const std::string& detail, const Strings& hosts) {
   const std::pair<std::string, std::string> parts =
       absl::StrSplit(detail, absl::MaxSplits("; ", 1));
   return {fault::kPort,
@@ -220,8 +220,8 @@ bool CutsPath(const Finding& finding, const Reach& reach) {
 
 Findings NetworkFindings(const FleetState& state) {
   Findings findings = AboutJobsOffNetwork(state);
-  std::map<std::pair<std::string, std::string>, Words> ports;
-  Words untested;
+  std::map<std::pair<std::string, std::string>, Strings> ports;
+  Strings untested;
   for (const auto& [name, stored] : state.hosts) {
     if (!stored.host || state.network_jobs.empty()) continue;
     const Host& host = *stored.host;
@@ -258,7 +258,7 @@ Reach ReachOf(const FleetState& state, const std::string& job) {
     const ContainerSpec& spec = instance.assignment->container;
     reach.own.insert(name.second);
     for (const Attachment& each : spec.networks) networks.insert(each.network);
-    is_published = is_published || std::ranges::any_of(spec.ports, IsEntrance);
+    is_published = is_published || std::ranges::any_of(spec.ports, IsIngressPort);
   }
   if (reach.own.empty()) {
     reach.has_domains = WantsDomains(state, job);

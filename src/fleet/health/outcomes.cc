@@ -6,7 +6,7 @@
 #include "absl/strings/str_join.h"
 #include "src/fleet/images/copies.h"
 #include "src/fleet/model/text.h"
-#include "src/fleet/model/visitor_ports.h"
+#include "src/fleet/model/traffic_ports.h"
 
 namespace stele::fleet {
 namespace {
@@ -113,7 +113,7 @@ Verdict JudgeAgreement(const std::string& host, const Observation& seen) {
 
 Verdict JudgeImageCopies(const std::string& host, const Observation& seen) {
   const bool has_others = !ImageHosts(seen.state).empty();
-  Words waiting;
+  Strings waiting;
   for (const auto& [id, image] : NeededImages(seen.state)) {
     if (IsAmong(host, image.holders) &&
         (!has_others || !HostsForCopy(seen.state, id, image.arch).empty())) {

@@ -52,7 +52,7 @@ struct Verdict {
 
   Kind kind = Kind::kWaiting;
   std::string text;
-  Words details = {};  // the progress of its parts
+  Strings details = {};  // the progress of its parts
 };
 
 // `written` is the record that the command wrote.

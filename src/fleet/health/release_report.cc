@@ -104,8 +104,8 @@ Verdict JudgeRelease(const std::string& name, const StoredProject& project, Obse
   using Kind = Verdict::Kind;
   const Release& release = *project.release;
   const std::string headline = name + ": " + Headline(release);
-  std::map<Kind, Words> texts;
-  Words details;
+  std::map<Kind, Strings> texts;
+  Strings details;
   for (const ReleaseStep& step : release.steps) {
     const Verdict verdict = JudgeStep(project, step, seen);
     texts[verdict.kind].push_back(verdict.text);
@@ -117,7 +117,7 @@ Verdict JudgeRelease(const std::string& name, const StoredProject& project, Obse
     return {Kind::kWaiting, has_failed || release.HasEnded() ? "" : headline, details};
   }
   if (has_failed) return {Kind::kFailed, headline + "; " + AdviceFor(name, project), details};
-  Words problems = texts[Kind::kFailed];
+  Strings problems = texts[Kind::kFailed];
   problems.insert(problems.end(), texts[Kind::kBlocked].begin(), texts[Kind::kBlocked].end());
   if (problems.empty()) {
     return {release.HasEnded() ? Kind::kDone : Kind::kWaiting, headline, details};

@@ -66,7 +66,7 @@ std::vector<const Host*> ImageHosts(const FleetState& state) {
   return hosts;
 }
 
-Words HostsForCopy(const FleetState& state, const std::string& id, const std::string& arch) {
+Strings HostsForCopy(const FleetState& state, const std::string& id, const std::string& arch) {
   std::vector<const Host*> hosts = ImageHosts(state);
   if (std::erase_if(hosts, [&id](const Host* host) { return IsAmong(id, host->images); }) >=
       kImageCopies) {
@@ -76,7 +76,7 @@ Words HostsForCopy(const FleetState& state, const std::string& id, const std::st
   std::ranges::stable_sort(hosts, std::greater(), [&arch](const Host* host) {
     return std::tuple(RunsOn(arch, host->arch), !host->images.empty());
   });
-  Words names;
+  Strings names;
   for (const Host* host : hosts) names.push_back(host->name);
   return names;
 }

@@ -18,7 +18,7 @@ struct NeededImage {
   bool is_named = false;                // the name stands for it now
   std::set<std::string> jobs = {};      // whose current version or instances have it
   std::set<std::string> previous = {};  // the jobs whose rollback needs it
-  Words holders = {};                   // the hosts that are up and have it
+  Strings holders = {};                 // the hosts that are up and have it
 };
 
 // By ID.
@@ -29,6 +29,6 @@ std::vector<const Host*> ImageHosts(const FleetState& state);
 
 // The hosts that could take another copy, best first. Empty if there are enough. A drained host's
 // copy does not count, because that host may be about to go.
-Words HostsForCopy(const FleetState& state, const std::string& id, const std::string& arch);
+Strings HostsForCopy(const FleetState& state, const std::string& id, const std::string& arch);
 
 }  // namespace stele::fleet

@@ -5,7 +5,7 @@
 #include <functional>
 #include <string>
 
-#include "src/base/text/words.h"
+#include "src/base/text/strings.h"
 
 namespace stele::fleet {
 
@@ -14,10 +14,10 @@ std::string FingerprintOf(int descriptor);
 
 // How a volume differs from a build. Paths are relative to the target.
 struct VolumeDifference {
-  text::Words outdated;   // as an earlier build had them
-  text::Words lacking;    // no earlier build had them
-  text::Words unclear;    // the volume's files are from no known build
-  bool has_data = false;  // containers have changed or deleted a file of the image
+  text::Strings outdated;  // as an earlier build had them
+  text::Strings lacking;   // no earlier build had them
+  text::Strings unclear;   // the volume's files are from no known build
+  bool has_data = false;   // containers have changed or deleted a file of the image
 };
 
 template <typename Visitor>

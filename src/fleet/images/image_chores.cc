@@ -29,7 +29,7 @@ using Retries = std::map<std::pair<std::string, std::string>, Uptime>;  // by ID
 std::optional<CopyOrder> NextCopy(const FleetState& state, const Retries& retries) {
   for (const auto& [id, image] : NeededImages(state)) {
     for (const std::string& host :
-         image.holders.empty() ? Words() : HostsForCopy(state, id, image.arch)) {
+         image.holders.empty() ? Strings() : HostsForCopy(state, id, image.arch)) {
       if (!retries.contains({id, host})) {
         return CopyOrder{id, image.name, host, UrlOfAgent(state, host)};
       }

@@ -31,7 +31,7 @@ std::string LoadErrorOf(const std::string& output) {
 }  // namespace
 
 ImageHolder::ImageHolder(PeerAccess access, const std::filesystem::path& state_directory,
-                         std::string engine_socket, std::function<void(Words)> on_change)
+                         std::string engine_socket, std::function<void(Strings)> on_change)
     : access_(std::move(access)),
       list_file_(state_directory / "images/pushed"),
       blobs_(state_directory / "images/blobs"),
@@ -81,7 +81,7 @@ absl::Status ImageHolder::Collect(const std::string& id, const std::string& from
   }
   loads = loads && !engine_.Call({.url = "/images/" + EngineNameOf(id) + "/json"}).ok();
   int64_t new_bytes = 0;
-  for (const std::string& layer : loads ? config->layers : Words()) {
+  for (const std::string& layer : loads ? config->layers : Strings()) {
     const absl::StatusOr<int64_t> size = blobs_.Verify(layer);
     status = size.ok() ? progress("checking the layers", 0, 0) : size.status();
     if (!status.ok()) return status;
@@ -98,8 +98,8 @@ absl::Status ImageHolder::Load(const std::string& id, const ImageConfig& config,
     std::error_code ignored;
     std::filesystem::remove_all(parts, ignored);
   };
-  Words tar = {"tar", "--create",      "--file",     parts / "image.tar", "--directory",
-               parts, "manifest.json", id + ".json", "--directory",       blobs_.directory()};
+  Strings tar = {"tar", "--create",      "--file",     parts / "image.tar", "--directory",
+                 parts, "manifest.json", id + ".json", "--directory",       blobs_.directory()};
   int64_t packed_bytes = 0;
   for (const std::string& layer : std::set(config.layers.begin(), config.layers.end())) {
     std::error_code ignored;
@@ -114,7 +114,7 @@ absl::Status ImageHolder::Load(const std::string& id, const ImageConfig& config,
     return absl::OkStatus();
   }));
   const Json manifest = {
-      {"Config", id + ".json"}, {"RepoTags", Words{EngineNameOf(id)}}, {"Layers", config.layers}};
+      {"Config", id + ".json"}, {"RepoTags", Strings{EngineNameOf(id)}}, {"Layers", config.layers}};
   if (status.ok()) status = WriteAtomically(parts / (id + ".json"), text);
   if (status.ok()) {
     status = WriteAtomically(parts / "manifest.json", "[" + JsonText(manifest) + "]");
@@ -159,7 +159,7 @@ absl::Status ImageHolder::Save() const {
 }
 
 void ImageHolder::Announce() const {
-  Words ids;
+  Strings ids;
   for (const auto& [id, layers] : complete_) ids.push_back(id);
   on_change_(std::move(ids));
 }
@@ -196,7 +196,7 @@ void ImageHolder::Sweep(const std::map<std::string, NeededImage>& needed, absl::
     }
   }
   for (const std::string& id :
-       keep == absl::ZeroDuration() ? Words() : ExpiredImages(images_, keep, now)) {
+       keep == absl::ZeroDuration() ? Strings() : ExpiredImages(images_, keep, now)) {
     // Without force, the engine keeps an image that has a container.
     const absl::Status removed =
         engine_.Call({.method = "DELETE", .url = "/images/" + EngineNameOf(id)}).status();

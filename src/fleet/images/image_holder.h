@@ -22,7 +22,7 @@ class ImageHolder {
  public:
   // `on_change` gets the IDs of the images that are complete here, and must not block.
   ImageHolder(PeerAccess access, const std::filesystem::path& state_directory,
-              std::string engine_socket, std::function<void(Words)> on_change);
+              std::string engine_socket, std::function<void(Strings)> on_change);
 
   const BlobStore& blobs() const { return blobs_; }
   bool IsEmpty() const;
@@ -51,12 +51,12 @@ class ImageHolder {
   const std::filesystem::path list_file_;
   const BlobStore blobs_;
   const DockerApi engine_;
-  const std::function<void(Words)> on_change_;
+  const std::function<void(Strings)> on_change_;
   mutable std::mutex mutex_;  // guards what follows
   std::condition_variable finished_;
-  std::set<std::string> busy_;             // the IDs that Provide is working on
-  std::vector<PulledImage> images_;        // all that have been complete
-  std::map<std::string, Words> complete_;  // the layers by ID
+  std::set<std::string> busy_;               // the IDs that Provide is working on
+  std::vector<PulledImage> images_;          // all that have been complete
+  std::map<std::string, Strings> complete_;  // the layers by ID
 };
 
 }  // namespace stele::fleet

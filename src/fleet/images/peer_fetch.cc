@@ -47,7 +47,7 @@ absl::Status PeerFetch::Get(const std::string& digest, const OnProgress& progres
     return absl::UnknownError(
         "no host that is up has it; start one that has, or deploy again with --build");
   }
-  Words failures;
+  Strings failures;
   while (failures.size() < peers_.size()) {
     absl::Status status = GetFrom(peers_.front().second, digest, progress);
     if (status.ok() || absl::IsResourceExhausted(status) || absl::IsCancelled(status)) {

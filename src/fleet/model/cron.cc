@@ -41,9 +41,9 @@ std::optional<size_t> CronNumber(const std::string& text, const CronField& field
 
 std::optional<CronValues> ParseCronField(const std::string& text, const CronField& field) {
   CronValues values;
-  for (const std::string& item : Words(absl::StrSplit(absl::AsciiStrToLower(text), ','))) {
-    const Words halves = absl::StrSplit(item, absl::MaxSplits('/', 1));
-    const Words ends = absl::StrSplit(halves[0], absl::MaxSplits('-', 1));
+  for (const std::string& item : Strings(absl::StrSplit(absl::AsciiStrToLower(text), ','))) {
+    const Strings halves = absl::StrSplit(item, absl::MaxSplits('/', 1));
+    const Strings ends = absl::StrSplit(halves[0], absl::MaxSplits('-', 1));
     const bool is_all = halves[0] == "*";
     const bool is_open = is_all || (ends.size() == 1 && halves.size() == 2);
     const std::optional<size_t> low = is_all ? field.first : CronNumber(ends.front(), field);
@@ -57,14 +57,14 @@ std::optional<CronValues> ParseCronField(const std::string& text, const CronFiel
   return values;
 }
 
-Words CronWords(const std::string& schedule) {
+Strings CronWords(const std::string& schedule) {
   static const auto* const short_forms = new std::map<std::string, std::string>{
       {"@hourly", "0 * * * *"},  {"@daily", "0 0 * * *"},   {"@midnight", "0 0 * * *"},
       {"@weekly", "0 0 * * 0"},  {"@monthly", "0 0 1 * *"}, {"@yearly", "0 0 1 1 *"},
       {"@annually", "0 0 1 1 *"}};
-  Words words = absl::StrSplit(schedule, absl::ByAnyChar(" \t"), absl::SkipEmpty());
+  Strings words = absl::StrSplit(schedule, absl::ByAnyChar(" \t"), absl::SkipEmpty());
   if (words.empty() || !short_forms->contains(words.back())) return words;
-  const Words fields = absl::StrSplit(short_forms->at(words.back()), ' ');
+  const Strings fields = absl::StrSplit(short_forms->at(words.back()), ' ');
   words.pop_back();
   words.insert(words.end(), fields.begin(), fields.end());
   return words;
@@ -94,7 +94,7 @@ absl::StatusOr<absl::Time> NextRun(const std::string& schedule, absl::Time time)
   const auto refuse = [&schedule](const std::string& why) {
     return absl::InvalidArgumentError(absl::StrCat("schedule ", Quoted(schedule), " ", why));
   };
-  Words words = CronWords(schedule);
+  Strings words = CronWords(schedule);
   absl::TimeZone zone = absl::UTCTimeZone();
   if (!words.empty() && (words[0].starts_with("CRON_TZ=") || words[0].starts_with("TZ="))) {
     const std::string name = words[0].substr(words[0].find('=') + 1);

@@ -16,13 +16,13 @@ bool IsNetworkStorage(const Mount& mount) {
   if (!mount.driver.empty() && mount.driver != "local") return true;
   const auto type = mount.driver_options.find("type");
   if (type == mount.driver_options.end()) return false;
-  return std::ranges::count(Words{"nfs", "nfs4", "cifs", "smb3", "ceph", "tmpfs"}, type->second) >
+  return std::ranges::count(Strings{"nfs", "nfs4", "cifs", "smb3", "ceph", "tmpfs"}, type->second) >
          0;
 }
 
 bool IsSystemPath(const std::string& path) {
   return std::ranges::any_of(
-      Words{"/dev", "/proc", "/sys", "/run", "/var/run", "/etc/localtime", "/etc/timezone"},
+      Strings{"/dev", "/proc", "/sys", "/run", "/var/run", "/etc/localtime", "/etc/timezone"},
       [&path](const std::string& top) { return path == top || path.starts_with(top + "/"); });
 }
 

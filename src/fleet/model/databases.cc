@@ -21,7 +21,7 @@ bool IsDatabaseProduct(const std::string& word) {
 
 // `shop-db` and `mysql-server` are databases, and `db-backup` and `mongo-express` are not.
 bool NamesDatabase(const std::string& name) {
-  const Words words = absl::StrSplit(absl::StripSuffix(name, "-server"), absl::ByAnyChar("/-_."));
+  const Strings words = absl::StrSplit(absl::StripSuffix(name, "-server"), absl::ByAnyChar("/-_."));
   return IsAmong(words.back(), {"db", "database"}) || IsDatabaseProduct(words.back());
 }
 
@@ -49,7 +49,7 @@ bool IsDatabaseMount(const ContainerSpec& spec, const Mount& mount) {
       IsAnonymous(mount)) {
     return false;
   }
-  const Words path = absl::StrSplit(mount.target, absl::ByAnyChar("/-_."));
+  const Strings path = absl::StrSplit(mount.target, absl::ByAnyChar("/-_."));
   if (std::ranges::any_of(path, IsBesideData)) return false;
   return NamesDatabase(spec.service) || NamesDatabase(WithoutTag(spec.image)) ||
          std::ranges::any_of(path, IsDatabaseProduct);

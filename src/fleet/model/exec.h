@@ -23,7 +23,7 @@ inline constexpr size_t kMaxExecBody = 256 << 10;
 struct ExecRequest {
   std::string job = {};
   std::string instance = {};
-  Words command = {};
+  Strings command = {};
   std::string user = {};
   bool has_input = false;
   bool has_terminal = false;

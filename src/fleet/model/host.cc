@@ -11,7 +11,7 @@ namespace {
 
 // Only the listed path itself is allowed. A job that may write there could turn any path below it
 // into a symbolic link to the host's root.
-bool AllowsMount(const Words& allowed, const Mount& mount) {
+bool AllowsMount(const Strings& allowed, const Mount& mount) {
   return std::ranges::any_of(allowed, [&mount](const std::string& entry) {
     return entry == "any" || entry == mount.source ||
            (mount.read_only && entry == absl::StrCat(mount.source, ":ro"));
@@ -42,7 +42,7 @@ bool WeakensIsolation(const EngineOptions& options) {
   // These are the kernel's settings that each container has for itself.
   const auto is_own = [](const auto& entry) {
     return std::ranges::any_of(
-        Words{"net.", "fs.mqueue.", "kernel.msg", "kernel.sem", "kernel.shm"},
+        Strings{"net.", "fs.mqueue.", "kernel.msg", "kernel.sem", "kernel.shm"},
         [&](const std::string& top) { return entry.first.starts_with(top); });
   };
   return !options.devices.empty() || options.gpus != 0 || !options.runtime.empty() ||

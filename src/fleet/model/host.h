@@ -17,8 +17,8 @@ namespace stele::fleet {
 struct Allowances {
   bool privileged = false;  // also added capabilities
   bool host_network = false;
-  Words mounts = {};   // `PATH`, `PATH:ro` or `any`
-  Words volumes = {};  // external volumes and those with a driver, by name, or `any`
+  Strings mounts = {};   // `PATH`, `PATH:ro` or `any`
+  Strings volumes = {};  // external volumes and those with a driver, by name, or `any`
 
   bool operator==(const Allowances&) const = default;
 };
@@ -42,11 +42,11 @@ struct Host {
   NetworkReport network = {};
   std::string certificate_id = {};  // SHA-256 of its own certificate, if `url` also serves TLS
   std::string dispute = {};         // set while it does not follow this store; `problem` says why
-  Words compose_volumes = {};       // those that Docker Compose has left there
+  Strings compose_volumes = {};     // those that Docker Compose has left there
   bool makes_backups = false;
-  Words images = {};               // the IDs of the pushed images that it has whole
+  Strings images = {};             // the IDs of the pushed images that it has whole
   std::string release = {};        // of the agent; empty before 0.5.0
-  Words untested = {};             // its programs that are older or newer than those in the tests
+  Strings untested = {};           // its programs that are older or newer than those in the tests
   std::string image_problem = {};  // why it has no room for a pushed image
   bool runs_releases = false;      // as the scheduler, it carries out the releases of projects
 
@@ -82,13 +82,13 @@ struct Assignment {
   std::string image = {};     // the version's digest, if it has one
   // The volume for each VOLUME of the image. None: the scheduler does not keep track of them.
   std::optional<StringMap> image_volumes = {};
-  Words tried = {};  // the hosts that could not start its predecessors
+  Strings tried = {};  // the hosts that could not start its predecessors
   absl::Time run_at = absl::InfinitePast();
-  Words filled_volumes = {};          // they have had data, so it must not start if one is missing
-  std::optional<Words> sharers = {};  // see JobVersion
-  std::vector<Domain> domains = {};   // those of its job; the agent tests their ports
-  std::vector<Domain> routes = {};    // the same, but a change waits until the new ports are open
-  int64_t required_port = 0;          // its ServicePort, if its predecessor had that open
+  Strings filled_volumes = {};  // they have had data, so it must not start if one is missing
+  std::optional<Strings> sharers = {};  // see JobVersion
+  std::vector<Domain> domains = {};     // those of its job; the agent tests their ports
+  std::vector<Domain> routes = {};      // the same, but a change waits until the new ports are open
+  int64_t required_port = 0;            // its ServicePort, if its predecessor had that open
   bool is_task = false;  // it runs once, although its restart policy may be the default
   // Until then, an exit with code 0 shows that it is a one-time task.
   absl::Time may_finish_until = absl::InfinitePast();
@@ -123,7 +123,8 @@ struct InstanceStatus {
   bool has_run = false;          // its container has been started
   bool cannot_start = false;     // the last failure was the engine's, not the program's
   bool needs_operator = false;   // waiting is unlikely to help
-  // Of the ports that visitors use, as seen from the host. One that is in neither may still open.
+  // Of the ports that receive traffic, as seen from the host. One that is in neither may still
+  // open.
   std::vector<int64_t> open_ports = {};
   std::vector<int64_t> closed_ports = {};
   int64_t crashes = 0;  // since it was first stable; forgotten after ten minutes without one
@@ -144,7 +145,7 @@ struct Volume {
   std::string source = {};    // its name in the project
   std::string path = {};      // if it is a host path
   std::string target = {};    // if it is for a VOLUME of an image
-  Words users = {};           // the slots that return here, as `OWNER/SLOT`
+  Strings users = {};         // the slots that return here, as `OWNER/SLOT`
   bool released = false;      // it holds nothing to this host any more
   bool remove = false;        // the agent is to delete it, and then the record
   std::string problem = {};   // why the agent could not
@@ -183,7 +184,7 @@ struct SavedMark {
   std::string id = {};
   int64_t low = 0;
   int64_t high = 0;
-  Words held = {};  // volumes that may be changing hands, which only the store can tell
+  Strings held = {};  // volumes that may be changing hands, which only the store can tell
 
   bool operator==(const SavedMark&) const = default;
 };
@@ -203,15 +204,15 @@ struct Transfer {
   };
 
   Action action = Action::kSend;
-  Words volumes = {};
-  std::string from = {};  // kReceive: the other host
-  Words jobs = {};        // kReceive: their images are pulled first
-  Words snapshots = {};   // kRestore, kDump: one for each volume. kCopy: the source volumes
-  bool live = false;      // kExport: nothing is stopped
-  bool holds = false;     // kSend: no container may run with the volumes
+  Strings volumes = {};
+  std::string from = {};   // kReceive: the other host
+  Strings jobs = {};       // kReceive: their images are pulled first
+  Strings snapshots = {};  // kRestore, kDump: one for each volume. kCopy: the source volumes
+  bool live = false;       // kExport: nothing is stopped
+  bool holds = false;      // kSend: no container may run with the volumes
 };
 
-inline Words FixedPorts(const Assignment& assignment) {
+inline Strings FixedPorts(const Assignment& assignment) {
   return FixedPorts(assignment.container, !assignment.address.empty());
 }
 

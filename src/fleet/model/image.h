@@ -32,7 +32,7 @@ absl::StatusOr<PushedImage> DecodePushedImage(const std::string& name, std::stri
 
 struct ImageConfig {
   std::string arch;
-  Words layers;  // the digests of the uncompressed archives
+  Strings layers;  // the digests of the uncompressed archives
 };
 
 inline constexpr size_t kMaxImageConfigBytes = 4 << 20;

@@ -14,12 +14,14 @@ Resources Reserved(const ContainerSpec& spec) {
           either(spec.reservations.cpu_millis, spec.limits.cpu_millis)};
 }
 
-bool IsEntrance(const Port& port) { return port.host != 0 && port.address.empty() && !port.local; }
+bool IsIngressPort(const Port& port) {
+  return port.host != 0 && port.address.empty() && !port.local;
+}
 
-Words FixedPorts(const ContainerSpec& spec, bool is_on_network) {
-  Words ports;
+Strings FixedPorts(const ContainerSpec& spec, bool is_on_network) {
+  Strings ports;
   for (const Port& port : spec.ports) {
-    if (is_on_network && IsEntrance(port)) continue;
+    if (is_on_network && IsIngressPort(port)) continue;
     const int64_t number = spec.host_network ? port.container : port.host;
     if (number != 0) ports.push_back(absl::StrCat(number, "/", port.protocol));
   }

@@ -9,12 +9,12 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "src/base/text/words.h"
+#include "src/base/text/strings.h"
 
 namespace stele::fleet {
 
 using text::StringMap;
-using text::Words;
+using text::Strings;
 
 struct Port {
   int64_t container = 0;
@@ -54,7 +54,7 @@ struct Mount {
   bool external = false;  // the volume must exist, and may have any name
   std::string driver = {};
   StringMap driver_options = {};
-  Words options = {};  // such as `nocopy`, `rslave`, or `size=64m` for kTmpfs
+  Strings options = {};  // such as `nocopy`, `rslave`, or `size=64m` for kTmpfs
 
   bool operator==(const Mount&) const = default;
 };
@@ -72,7 +72,7 @@ struct FileSet {
 // Instances reach each other if they have a network in common.
 struct Attachment {
   std::string network;    // unique in the fleet, such as `shop.default`
-  Words names = {};       // under which the others on this network find the job
+  Strings names = {};     // under which the others on this network find the job
   bool internal = false;  // gives no access to anything outside the fleet
 
   bool operator==(const Attachment&) const = default;
@@ -92,14 +92,14 @@ struct EngineOptions {
   std::string domainname = {};
   std::vector<Ulimit> ulimits = {};
   int64_t shm_bytes = 0;
-  Words security = {};
+  Strings security = {};
   StringMap sysctls = {};
-  Words dns = {};
-  Words dns_search = {};
-  Words dns_options = {};
-  Words extra_hosts = {};  // `NAME:ADDRESS`
-  Words groups = {};
-  Words devices = {};  // `HOST:CONTAINER:PERMISSIONS`
+  Strings dns = {};
+  Strings dns_search = {};
+  Strings dns_options = {};
+  Strings extra_hosts = {};  // `NAME:ADDRESS`
+  Strings groups = {};
+  Strings devices = {};  // `HOST:CONTAINER:PERMISSIONS`
   std::string log_driver = {};
   StringMap log_options = {};
   std::string platform = {};
@@ -118,7 +118,7 @@ struct EngineOptions {
 
 // Without a command or a path, an instance is ready when its first TCP port accepts connections.
 struct HealthCheck {
-  Words command = {};          // runs in the container, without a shell
+  Strings command = {};        // runs in the container, without a shell
   std::string http_path = {};  // requested from the first TCP port
   bool disabled = false;       // ready as soon as it runs
   absl::Duration interval = absl::Seconds(30);
@@ -153,8 +153,8 @@ struct ContainerSpec {
 
   std::string image;
   Pull pull = Pull::kMissing;
-  std::optional<Words> entrypoint = {};  // none: the image's
-  Words command = {};
+  std::optional<Strings> entrypoint = {};  // none: the image's
+  Strings command = {};
   StringMap environment = {};
   StringMap labels = {};
   std::string user = {};
@@ -173,9 +173,9 @@ struct ContainerSpec {
   std::string stop_signal = {};
   bool init = false;
   bool read_only = false;
-  Words cap_drop = {};
+  Strings cap_drop = {};
   // These three, and bind mounts, need the agent's permission.
-  Words cap_add = {};
+  Strings cap_add = {};
   bool privileged = false;
   bool host_network = false;
   // A slot never has two running containers, even if that costs availability.
@@ -208,8 +208,8 @@ struct Constraint {
 struct Placement {
   std::vector<Constraint> constraints = {};
   std::string spread_by = {};  // an attribute whose values get equal shares
-  Words beside = {};           // jobs that must have an instance on the host
-  Words not_beside = {};       // jobs that must not; holds in both directions
+  Strings beside = {};         // jobs that must have an instance on the host
+  Strings not_beside = {};     // jobs that must not; holds in both directions
   int64_t max_per_host = 0;    // 0: no limit
 
   bool operator==(const Placement&) const = default;
@@ -254,8 +254,8 @@ struct Domain {
 struct BackupPolicy {
   std::string schedule = "@daily";
   absl::Duration keep = absl::Hours(14 * 24);
-  bool stop = true;  // the containers that write to the volumes stop for the last changes
-  Words dump = {};   // a command whose output is backed up in place of the volumes
+  bool stop = true;   // the containers that write to the volumes stop for the last changes
+  Strings dump = {};  // a command whose output is backed up in place of the volumes
 
   bool operator==(const BackupPolicy&) const = default;
 };
@@ -283,8 +283,8 @@ struct JobRequest {
   std::optional<int64_t> count = {};  // none: as many as now, or 1 for a new job
   bool global = false;                // one instance on every eligible host
   std::optional<absl::Duration> duration = {};
-  std::optional<Words> sharers = {};  // see JobVersion
-  std::optional<JobKind> kind = {};   // none: as now, unless the restart policy changes
+  std::optional<Strings> sharers = {};  // see JobVersion
+  std::optional<JobKind> kind = {};     // none: as now, unless the restart policy changes
 
   bool operator==(const JobRequest&) const = default;
 };
@@ -296,7 +296,7 @@ struct JobVersion {
   StringMap images = {};   // `REPOSITORY@DIGEST` by architecture, as first pulled
   // The services that have one of its volumes in its version of the Compose file, as
   // `SERVICE/VOLUME`, or `SERVICE/` for all volumes. None: unknown, as for jobs of release 0.3.0.
-  std::optional<Words> sharers = {};
+  std::optional<Strings> sharers = {};
   JobKind kind = JobKind::kService;
 
   bool operator==(const JobVersion&) const = default;
@@ -339,10 +339,10 @@ struct Job {
 Resources Reserved(const ContainerSpec& spec);
 
 // Whether every host answers on the port, for an instance on the fleet's network.
-bool IsEntrance(const Port& port);
+bool IsIngressPort(const Port& port);
 
 // The ports that no other container on the host may use, as `8080/tcp`.
-Words FixedPorts(const ContainerSpec& spec, bool is_on_network = false);
+Strings FixedPorts(const ContainerSpec& spec, bool is_on_network = false);
 
 // Whether two instances of a slot would share or miss each other's files.
 bool KeepsData(const ContainerSpec& spec);

@@ -5,7 +5,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "src/base/text/words.h"
+#include "src/base/text/strings.h"
 
 namespace stele::fleet {
 namespace {
@@ -34,7 +34,7 @@ std::string DottedVersion(const ProgramVersion& version) {
 
 ProgramVersion VersionIn(const std::string& text) {
   for (const absl::string_view word : absl::StrSplit(text, absl::ByAnyChar(" \nv"))) {
-    const text::Words parts = absl::StrSplit(word, absl::ByAnyChar(".-+~"));
+    const text::Strings parts = absl::StrSplit(word, absl::ByAnyChar(".-+~"));
     ProgramVersion version;
     if (parts.size() > 1 && absl::SimpleAtoi(parts[0], &version.first) &&
         absl::SimpleAtoi(parts[1], &version.second)) {

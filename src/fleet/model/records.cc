@@ -10,17 +10,17 @@ struct SchedulerName {
   std::string host;
 };
 
-Words NamesOf(Mount::Type /*unused*/) { return {"bind", "volume", "tmpfs"}; }
-Words NamesOf(RestartPolicy::Condition /*unused*/) { return {"always", "on-failure", "never"}; }
-Words NamesOf(ContainerSpec::Pull /*unused*/) { return {"missing", "always", "never"}; }
-Words NamesOf(UpdatePolicy::Order /*unused*/) { return {"auto", "start-first", "stop-first"}; }
-Words NamesOf(UpdatePolicy::OnFailure /*unused*/) { return {"rollback", "pause", "continue"}; }
-Words NamesOf(Dependency::Condition /*unused*/) { return {"started", "healthy", "completed"}; }
-Words NamesOf(JobKind /*unused*/) { return {"service", "undecided", "task"}; }
-Words NamesOf(Job::Rollout /*unused*/) {
+Strings NamesOf(Mount::Type /*unused*/) { return {"bind", "volume", "tmpfs"}; }
+Strings NamesOf(RestartPolicy::Condition /*unused*/) { return {"always", "on-failure", "never"}; }
+Strings NamesOf(ContainerSpec::Pull /*unused*/) { return {"missing", "always", "never"}; }
+Strings NamesOf(UpdatePolicy::Order /*unused*/) { return {"auto", "start-first", "stop-first"}; }
+Strings NamesOf(UpdatePolicy::OnFailure /*unused*/) { return {"rollback", "pause", "continue"}; }
+Strings NamesOf(Dependency::Condition /*unused*/) { return {"started", "healthy", "completed"}; }
+Strings NamesOf(JobKind /*unused*/) { return {"service", "undecided", "task"}; }
+Strings NamesOf(Job::Rollout /*unused*/) {
   return {"in-progress", "complete", "paused", "rolled-back"};
 }
-Words NamesOf(InstanceStatus::State /*unused*/) {
+Strings NamesOf(InstanceStatus::State /*unused*/) {
   return {"waiting", "starting", "ready", "unhealthy", "backoff",
           "exited",  "stopping", "ended", "stopped"};
 }

@@ -8,10 +8,10 @@
 
 namespace stele::fleet {
 
-Words NamesOf(ReleaseStep::State /*unused*/) {
+Strings NamesOf(ReleaseStep::State /*unused*/) {
   return {"waiting", "started", "done", "withdrawn", "returned", "kept"};
 }
-Words NamesOf(Release::State /*unused*/) {
+Strings NamesOf(Release::State /*unused*/) {
   return {"updating", "succeeded", "paused", "reverting", "reverted"};
 }
 
@@ -79,7 +79,7 @@ std::string Headline(const Release& release) {
     absl::StrAppend(&text, release.HasEnded() ? " has " : " is ", NameOf(release.state));
   }
   if (release.GoesBack()) absl::StrAppend(&text, " to release ", release.baseline.number);
-  Words kept;
+  Strings kept;
   for (const ReleaseStep& step : release.steps) {
     if (step.state == ReleaseStep::State::kKept) kept.push_back(step.job);
   }

@@ -36,7 +36,7 @@ struct PortRange {
 };
 
 std::optional<PortRange> RangeOfPorts(const std::string& text) {
-  const Words ends = absl::StrSplit(text, absl::MaxSplits('-', 1));
+  const Strings ends = absl::StrSplit(text, absl::MaxSplits('-', 1));
   int64_t first = 0;
   int64_t last = 0;
   if (!absl::SimpleAtoi(ends.front(), &first) || !absl::SimpleAtoi(ends.back(), &last) ||
@@ -54,7 +54,7 @@ std::string WithoutTrailingSlash(const std::string& path) {
   return normal;
 }
 
-bool IsAmong(const std::string& word, const Words& words) {
+bool IsAmong(const std::string& word, const Strings& words) {
   return std::ranges::count(words, word) > 0;
 }
 
@@ -86,7 +86,7 @@ std::string CpusText(int64_t millis) { return absl::StrCat(static_cast<double>(m
 
 absl::StatusOr<std::vector<Port>> ParsePorts(const std::string& text) {
   constexpr int64_t kMaxRange = 1000;
-  const Words halves = absl::StrSplit(Trimmed(text), absl::MaxSplits('/', 1));
+  const Strings halves = absl::StrSplit(Trimmed(text), absl::MaxSplits('/', 1));
   std::string rest = halves[0];
   const auto take_last = [&rest] {
     const size_t colon = rest.rfind(':');
@@ -113,7 +113,7 @@ absl::StatusOr<std::vector<Port>> ParsePorts(const std::string& text) {
 }
 
 absl::StatusOr<Mount> ParseMount(const std::string& text) {
-  const Words parts = absl::StrSplit(Trimmed(text), ':');
+  const Strings parts = absl::StrSplit(Trimmed(text), ':');
   const std::string mode = parts.size() == 3 ? parts[2] : "rw";
   if (parts.size() < 2 || parts.size() > 3 || (mode != "ro" && mode != "rw")) {
     return NotA(text, "a mount such as /host/path:/target, volume:/target or volume:/target:ro");

@@ -38,6 +38,6 @@ std::string AttributeNamed(const std::string& name);
 
 // The lexically normal form of the path.
 std::string WithoutTrailingSlash(const std::string& path);
-bool IsAmong(const std::string& word, const Words& words);
+bool IsAmong(const std::string& word, const Strings& words);
 
 }  // namespace stele::fleet

@@ -40,12 +40,12 @@ class Rules {
     Require(IsUtf8(text) && text.find('\0') == std::string::npos, field,
             " must be UTF-8 text without NUL bytes");
   }
-  void Text(const char* field, const Words& words) {
+  void Text(const char* field, const Strings& words) {
     for (const std::string& word : words) Text(field, word);
   }
 
   void Text(const char* field, const StringMap& map) {
-    for (const auto& [name, value] : map) Text(field, Words{name, value});
+    for (const auto& [name, value] : map) Text(field, Strings{name, value});
   }
 
   size_t bytes() const { return bytes_; }
@@ -82,7 +82,7 @@ void CheckTexts(const ContainerSpec& spec, Rules& rules) {
   rules.Require(
       spec.image_id.empty() || (IsDigest(spec.image_id) && IsName(spec.image_arch, "", 20)),
       "image_id must be 64 hexadecimal digits, and needs image_arch");
-  rules.Text("entrypoint", spec.entrypoint.value_or(Words()));
+  rules.Text("entrypoint", spec.entrypoint.value_or(Strings()));
   rules.Text("command", spec.command);
   rules.Text("health check", spec.health.command);
   rules.Text("health check", spec.health.http_path);
@@ -92,12 +92,12 @@ void CheckTexts(const ContainerSpec& spec, Rules& rules) {
   rules.Text("capability", spec.cap_add);
   rules.Text("capability", spec.cap_drop);
   for (const auto& [name, value] : spec.environment) {
-    rules.Text("environment", Words{name, value});
+    rules.Text("environment", Strings{name, value});
     rules.Require(!name.empty() && name.find('=') == std::string::npos, "environment variable ",
                   Quoted(name), " needs a name without `=`");
   }
   for (const auto& [name, value] : spec.labels) {
-    rules.Text("label", Words{name, value});
+    rules.Text("label", Strings{name, value});
     rules.Require(!name.empty() && !name.starts_with("stele."), "label ", Quoted(name),
                   " needs a name that does not start with `stele.`");
   }
@@ -157,12 +157,12 @@ void CheckMountDetails(const Mount& mount, Rules& rules) {
           : IsName(mount.volume, "._-", kMaxName - 10) && (is_ours || mount.external),
       "volume ", Quoted(mount.volume),
       " must have letters, digits, `.`, `-` or `_`, and start with `stele-` unless it is external");
-  const Words known = mount.type == Mount::Type::kTmpfs
-                          ? Words{"size",   "mode", "uid",    "gid",   "nr_inodes", "exec",
-                                  "noexec", "suid", "nosuid", "nodev", "noatime",   "relatime"}
-                      : mount.type == Mount::Type::kVolume
-                          ? Words{"nocopy"}
-                          : Words{"shared", "rshared", "slave", "rslave", "private"};
+  const Strings known = mount.type == Mount::Type::kTmpfs
+                            ? Strings{"size",   "mode", "uid",    "gid",   "nr_inodes", "exec",
+                                      "noexec", "suid", "nosuid", "nodev", "noatime",   "relatime"}
+                        : mount.type == Mount::Type::kVolume
+                            ? Strings{"nocopy"}
+                            : Strings{"shared", "rshared", "slave", "rslave", "private"};
   for (const std::string& option : mount.options) {
     rules.Require(IsName(option, "=_%", kMaxLabel) &&
                       std::ranges::count(known, option.substr(0, option.find('='))) > 0,
@@ -173,7 +173,7 @@ void CheckMountDetails(const Mount& mount, Rules& rules) {
 void CheckMounts(const ContainerSpec& spec, Rules& rules) {
   constexpr char kPathRule[] = " must be an absolute path without `..`, `:` or `,`";
   for (const Mount& mount : spec.mounts) {
-    rules.Text("mount", Words{mount.source, mount.target});
+    rules.Text("mount", Strings{mount.source, mount.target});
     rules.Require(IsMountPath(mount.target), "mount target ", Quoted(mount.target), kPathRule);
     rules.Require(!mount.target.starts_with("/.stele"), "mount target /.stele is reserved");
     rules.Require(mount.type != Mount::Type::kBind || IsMountPath(mount.source), "mount source ",
@@ -224,9 +224,9 @@ void CheckFiles(const ContainerSpec& spec, Rules& rules) {
 }
 
 void CheckOptions(const EngineOptions& options, Rules& rules) {
-  rules.Text("option", Words{options.hostname, options.domainname, options.log_driver,
-                             options.platform, options.runtime, options.cpuset});
-  for (const Words* words :
+  rules.Text("option", Strings{options.hostname, options.domainname, options.log_driver,
+                               options.platform, options.runtime, options.cpuset});
+  for (const Strings* words :
        {&options.security, &options.dns, &options.dns_search, &options.dns_options,
         &options.extra_hosts, &options.groups, &options.devices}) {
     rules.Text("option", *words);
@@ -310,13 +310,13 @@ void CheckSpec(const JobSpec& spec, int64_t count, Rules& rules) {
   const Placement& placement = spec.placement;
   constexpr char kAttributeRule[] = " must be host, os, arch or label.KEY";
   for (const Constraint& constraint : placement.constraints) {
-    rules.Text("constraint", Words{constraint.attribute, constraint.value});
+    rules.Text("constraint", Strings{constraint.attribute, constraint.value});
     rules.Require(IsAttribute(constraint.attribute), Quoted(constraint.attribute), kAttributeRule);
   }
   rules.Text("spread", placement.spread_by);
   rules.Require(placement.spread_by.empty() || IsAttribute(placement.spread_by),
                 Quoted(placement.spread_by), kAttributeRule);
-  for (const Words* jobs : {&placement.beside, &placement.not_beside}) {
+  for (const Strings* jobs : {&placement.beside, &placement.not_beside}) {
     rules.Text("job name", *jobs);
     for (const std::string& job : *jobs) rules.Add(ValidateJobName(job));
   }
@@ -402,7 +402,7 @@ absl::Status Validate(const Host& host) {
   rules.Add(ValidateHostName(host.name));
   rules.Require(IsIpAddress(host.address), "address ", Quoted(host.address),
                 " must be an IP address");
-  for (const auto& [name, value] : host.labels) rules.Text("label", Words{name, value});
+  for (const auto& [name, value] : host.labels) rules.Text("label", Strings{name, value});
   CheckResources(host.capacity, rules);
   return rules.status();
 }

@@ -98,7 +98,7 @@ Volume Reconciled(Volume record, const Volume& label, bool is_continuous) {
   return record;
 }
 
-bool IsInForce(const Volume& copy) { return !copy.released && !copy.remove; }
+bool IsActive(const Volume& copy) { return !copy.released && !copy.remove; }
 
 bool IsForeign(const Volume& copy, const std::string& project) {
   return copy.name.starts_with("stele.") && !copy.project.empty() && !project.empty() &&
@@ -114,10 +114,10 @@ bool IsStandIn(const std::string& name) {
          name.find('.') + 1 == name.rfind('.');
 }
 
-Words WrittenVolumes(const std::string& job, const ContainerSpec& spec) {
+Strings WrittenVolumes(const std::string& job, const ContainerSpec& spec) {
   ContainerSpec written = {.image = "", .mounts = spec.mounts, .project = spec.project};
   std::erase_if(written.mounts, [](const Mount& mount) { return mount.read_only; });
-  Words names;
+  Strings names;
   for (const DataUse& use : DataOf(job, written)) names.push_back(use.volume.name);
   return names;
 }
@@ -125,7 +125,7 @@ Words WrittenVolumes(const std::string& job, const ContainerSpec& spec) {
 std::string ContestedVolume(const Assignment& first, const Assignment& second) {
   const bool is_one_project = first.container.project == second.container.project;
   if (first.job == second.job || !(first.sharers || second.sharers)) return "";
-  const Words theirs = WrittenVolumes(second.job, second.container);
+  const Strings theirs = WrittenVolumes(second.job, second.container);
   for (const std::string& name : WrittenVolumes(first.job, first.container)) {
     if (!IsAmong(name, theirs)) continue;
     if (is_one_project ? !ListsSharer(first, second, name) && !ListsSharer(second, first, name)

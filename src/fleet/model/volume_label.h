@@ -31,7 +31,7 @@ std::vector<Volume> LabelsFor(const Assignment& assignment);
 Volume Reconciled(Volume record, const Volume& label, bool is_continuous);
 
 // Whether it holds its jobs to its host.
-bool IsInForce(const Volume& copy);
+bool IsActive(const Volume& copy);
 // Whether it is another project's. External volumes and those with `name:` are for all projects.
 bool IsForeign(const Volume& copy, const std::string& project);
 // Whether an agent has chosen the name.
@@ -41,7 +41,7 @@ bool IsStandIn(const std::string& name);
 
 bool Mounts(const std::string& job, const ContainerSpec& spec, const Volume& volume);
 // The names of the volumes and host paths that `spec` mounts for writing.
-Words WrittenVolumes(const std::string& job, const ContainerSpec& spec);
+Strings WrittenVolumes(const std::string& job, const ContainerSpec& spec);
 // A volume that both would write although no Compose file has them share it; or else empty.
 std::string ContestedVolume(const Assignment& first, const Assignment& second);
 

@@ -5,7 +5,7 @@
 
 namespace stele::fleet {
 
-Words NamesOf(Transfer::Action /*unused*/) {
+Strings NamesOf(Transfer::Action /*unused*/) {
   return {"send",         "receive", "export", "import", "back-up",
           "list-backups", "restore", "dump",   "copy"};
 }

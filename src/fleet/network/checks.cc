@@ -7,7 +7,7 @@
 namespace stele::fleet::network {
 
 bool HasIngress(const Plan& plan) {
-  return !plan.entrances.empty() || !plan.http_sites.empty() || !plan.tls_sites.empty();
+  return !plan.ingress_ports.empty() || !plan.http_sites.empty() || !plan.tls_sites.empty();
 }
 
 Checks LocalChecks(const Plan& plan, Ipv4 dns_server) {
@@ -19,7 +19,7 @@ Checks LocalChecks(const Plan& plan, Ipv4 dns_server) {
     };
     add(fault::kDns, Origin::kInside, {dns_server, 53});
     add(fault::kForwarding, Origin::kInside, {ProbeService(plan.settings.range), kProbePort});
-    if (std::ranges::count(plan.entrances, protocol, &Spread::protocol) > 0) {
+    if (std::ranges::count(plan.ingress_ports, protocol, &Spread::protocol) > 0) {
       add(fault::kIngress, Origin::kOutside, {*plan.probe, kPublishedProbePort});
     }
   }
@@ -58,8 +58,8 @@ Checks PeerChecks(const Plan& plan, const Peer& peer) {
   add(fault::kFiltered, origin, Protocol::kTcp, 0);
   add(fault::kFiltered, origin, Protocol::kUdp, 0);
   add(fault::kMtu, origin, Protocol::kUdp, peer.mtu);
-  if (plan.probe && !plan.entrances.empty()) {
-    add(fault::kIngress, Origin::kOutside, plan.entrances.front().protocol, 0);
+  if (plan.probe && !plan.ingress_ports.empty()) {
+    add(fault::kIngress, Origin::kOutside, plan.ingress_ports.front().protocol, 0);
   }
   return checks;
 }

@@ -26,7 +26,7 @@ Json ListIn(const std::string& text) {
 Link LinkOf(const Json& entry) {
   Link link = {Member<std::string>(entry, "/ifname"), Member<int64_t>(entry, "/ifindex"),
                Member<std::string>(entry, "/address"), Member<int64_t>(entry, "/mtu"),
-               std::ranges::count(Member<Words>(entry, "/flags"), "UP") > 0};
+               std::ranges::count(Member<Strings>(entry, "/flags"), "UP") > 0};
   if (entry.contains("addr_info")) {
     for (const Json& each : entry["addr_info"]) {
       if (const auto address = Ipv4::Parse(Member<std::string>(each, "/local"))) {

@@ -10,7 +10,7 @@ namespace {
 
 constexpr char kWireguardTools[] = "wireguard-tools";
 
-// For an entrance at 127.0.0.1. The rules drop what a container sends to such an address.
+// For an ingress port at 127.0.0.1. The rules drop what a container sends to such an address.
 absl::Status RouteLoopback(const std::string& device) {
   return SetSwitch(absl::StrCat("ipv4/conf/", device, "/route_localnet"), true);
 }

@@ -12,7 +12,7 @@
 namespace stele::fleet::network {
 namespace {
 
-std::set<Ipv4> ResolveEndpoints(const Words& endpoints) {
+std::set<Ipv4> ResolveEndpoints(const Strings& endpoints) {
   std::set<Ipv4> addresses;
   for (const std::string& text : endpoints) {
     const absl::StatusOr<client::Endpoint> endpoint = client::ParseEndpoint(text);

@@ -15,7 +15,7 @@ namespace stele::fleet::network {
 class ExternalAddresses {
  public:
   // `store_endpoints` must be thread-safe.
-  explicit ExternalAddresses(std::function<Words()> store_endpoints)
+  explicit ExternalAddresses(std::function<Strings()> store_endpoints)
       : store_endpoints_(std::move(store_endpoints)) {}
 
   // The store's addresses, and those resolvers, hosts and peers of open connections in the fleet's
@@ -27,7 +27,7 @@ class ExternalAddresses {
  private:
   void FollowStore(bool thorough);
 
-  const std::function<Words()> store_endpoints_;
+  const std::function<Strings()> store_endpoints_;
   std::future<std::set<Ipv4>> lookup_;
   std::set<Ipv4> store_;
   // Kept while the agent runs: an administrator who logs out must be able to return.

@@ -32,7 +32,7 @@ absl::Status PrepareKernel() {
   return status;
 }
 
-absl::StatusOr<std::string> Iptables(Words call) {
+absl::StatusOr<std::string> Iptables(Strings call) {
   call.insert(call.begin(), {"iptables", "-w"});
   return RunTool("iptables", call);
 }
@@ -43,7 +43,7 @@ std::string IptablesListing() { return Iptables({"-S"}).value_or(""); }
 absl::Status OpenIptables(const std::string& listing) {
   absl::Status status;
   if (listing.empty()) return status;
-  for (const Words& call : MissingIptablesRules(listing)) status.Update(Iptables(call).status());
+  for (const Strings& call : MissingIptablesRules(listing)) status.Update(Iptables(call).status());
   // This fails on a kernel without that table, where Docker has no rules in it either.
   if (DockerShieldsBridge(listing) && !Iptables(RawExemption("-C")).ok()) {
     Iptables(RawExemption("-I")).IgnoreError();
@@ -73,7 +73,7 @@ absl::Status OpenNetavark(const std::string& chains) {
 }
 
 std::string NetavarkRemovals() {
-  const Words lines = absl::StrSplit(NetavarkChain("FORWARD"), '\n');
+  const Strings lines = absl::StrSplit(NetavarkChain("FORWARD"), '\n');
   std::string commands;
   for (const std::string& line : lines) {
     if (!absl::StrContains(line, absl::StrCat(kBridge, "\" ct status dnat accept # handle"))) {
@@ -123,7 +123,7 @@ absl::Status Firewall::Apply(const Plan& plan, bool thorough) {
 absl::Status Firewall::Remove() {
   absl::Status status =
       RunTool("nftables", {"nft", "-f", "-"}, kDeleteTable + NetavarkRemovals()).status();
-  for (const Words& call : IptablesRemovals(IptablesListing())) {
+  for (const Strings& call : IptablesRemovals(IptablesListing())) {
     status.Update(Iptables(call).status());
   }
   Iptables(RawExemption("-D")).IgnoreError();  // most hosts do not have it

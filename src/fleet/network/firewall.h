@@ -21,13 +21,13 @@ class Firewall {
   bool IsDisturbed() const;
 
   // The host's other firewalls, as Apply last saw them. See NetworkReport::firewalls.
-  const Words& others() const { return others_; }
+  const Strings& others() const { return others_; }
 
   // Deletes all rules that Apply has ever made.
   static absl::Status Remove();
 
  private:
-  Words others_;
+  Strings others_;
   std::string applied_;
   uint32_t generation_ = 0;
 };

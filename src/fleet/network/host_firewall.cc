@@ -33,9 +33,9 @@ std::vector<IptablesRule> OwnIptablesRules() {
   return rules;
 }
 
-Words RulesOfChain(const std::string& listing, const std::string& chain) {
+Strings RulesOfChain(const std::string& listing, const std::string& chain) {
   const std::string prefix = absl::StrCat("-A ", chain, " ");
-  Words rules;
+  Strings rules;
   for (absl::string_view line : absl::StrSplit(listing, '\n')) {
     if (absl::ConsumePrefix(&line, prefix)) rules.emplace_back(line);
   }
@@ -44,7 +44,7 @@ Words RulesOfChain(const std::string& listing, const std::string& chain) {
 
 // The index of a rule that refuses everything and so stands for the chain's policy, or the number
 // of rules. Only the agent's own may follow it: one further up was put there to stop all traffic.
-size_t FinalRefusal(const Words& rules) {
+size_t FinalRefusal(const Strings& rules) {
   size_t end = rules.size();
   while (end > 0 && absl::StrContains(rules[end - 1], kDevicePrefix)) --end;
   const bool refuses =
@@ -52,14 +52,14 @@ size_t FinalRefusal(const Words& rules) {
   return refuses ? end - 1 : rules.size();
 }
 
-Words IptablesCall(const std::string& text) { return absl::StrSplit(text, ' '); }
+Strings IptablesCall(const std::string& text) { return absl::StrSplit(text, ' '); }
 
 }  // namespace
 
-std::vector<Words> MissingIptablesRules(const std::string& listing) {
-  std::vector<Words> calls;
+std::vector<Strings> MissingIptablesRules(const std::string& listing) {
+  std::vector<Strings> calls;
   for (const auto& [chain, text] : OwnIptablesRules()) {
-    Words rules = RulesOfChain(listing, chain);
+    Strings rules = RulesOfChain(listing, chain);
     std::string place = "-I " + chain;
     if (chain == "FORWARD") {
       // As late as possible, so that the administrator's own rules still count.
@@ -79,13 +79,13 @@ bool DockerShieldsBridge(const std::string& listing) {
   return absl::StrContains(listing, absl::StrCat("! -i ", kBridge, " -o ", kBridge, " -j DROP"));
 }
 
-Words RawExemption(const std::string& action) {
+Strings RawExemption(const std::string& action) {
   return IptablesCall(
       absl::StrCat("-t raw ", action, " PREROUTING -i ", kDevicePrefix, "-+ -j ACCEPT"));
 }
 
-std::vector<Words> IptablesRemovals(const std::string& listing) {
-  std::vector<Words> calls;
+std::vector<Strings> IptablesRemovals(const std::string& listing) {
+  std::vector<Strings> calls;
   for (const auto& [chain, text] : OwnIptablesRules()) {
     for (const std::string& rule : RulesOfChain(listing, chain)) {
       if (rule == text) calls.push_back(IptablesCall(absl::StrCat("-D ", chain, " ", text)));
@@ -94,7 +94,7 @@ std::vector<Words> IptablesRemovals(const std::string& listing) {
   return calls;
 }
 
-Words FirewallsIn(const std::string& listing, const std::string& chains) {
+Strings FirewallsIn(const std::string& listing, const std::string& chains) {
   std::set<std::string> found;
   // ufw leaves its first chains behind when it is disabled, but empties them.
   if (!RulesOfChain(listing, "ufw-before-input").empty()) {

@@ -39,7 +39,7 @@ std::set<std::string> ReadyInstances(const View& view, const Catalog& catalog) {
 
 std::string WhyImpossible(const KeeperOptions& options) {
   const std::optional<Ipv4> address = Ipv4::Parse(options.address);
-  if (options.wishes.is_off) return kNetworkIsOff;
+  if (options.from_flags.is_off) return kNetworkIsOff;
   if (options.address.starts_with("127.") || options.address == "::1") {
     return "the agent's --address is a loopback address";
   }
@@ -147,7 +147,8 @@ absl::Status Keeper::Converge(const View& view, bool thorough) {
   if (step.must_withdraw) Withdraw();
   if (!step.problem.empty()) {
     // A host that was told to encrypt must not go on without.
-    if (options_.wishes.mode == Mode::kWireguard) devices_.RemoveTunnel(Mode::kVxlan).IgnoreError();
+    if (options_.from_flags.mode == Mode::kWireguard)
+      devices_.RemoveTunnel(Mode::kVxlan).IgnoreError();
     if (plan_) firewall_.Apply(*plan_, false).IgnoreError();
     return absl::FailedPreconditionError(step.problem);
   }
@@ -180,12 +181,12 @@ absl::StatusOr<Applicant> Keeper::Describe(const View& view, bool thorough) {
   const HostDevices& found = devices_.found();
   constexpr int64_t kEthernetMtu = 1500;
   const Link* uplink = found.WithAddress(address_);
-  int64_t mtu = options_.wishes.mtu;
+  int64_t mtu = options_.from_flags.mtu;
   if (mtu == 0) mtu = uplink == nullptr || uplink->name == "lo" ? kEthernetMtu : uplink->mtu;
   Applicant applicant = {
       .claim = {options_.host, address_, std::clamp(mtu - kTunnelOverhead, kMinMtu, kMaxMtu)},
-      .mode = options_.wishes.mode,
-      .range = options_.wishes.range,
+      .mode = options_.from_flags.mode,
+      .range = options_.from_flags.range,
       .former_settings = plan_ ? std::optional(plan_->settings) : std::nullopt,
       .former_subnet = plan_ ? plan_->subnet : Subnet::Parse(saved_subnet_),
       .is_registered = is_registered_};
@@ -244,7 +245,7 @@ void Keeper::ClearStaleFlows(const Plan& former, bool had_gap) {
     if (link.name != kOutsideProbe) addresses.insert(link.addresses.begin(), link.addresses.end());
   }
   if (std::exchange(host_addresses_, addresses) != addresses) had_gap = true;
-  for (Words& call : StaleFlows(former, *plan_, addresses, had_gap)) {
+  for (Strings& call : StaleFlows(former, *plan_, addresses, had_gap)) {
     call.insert(call.begin(), {"conntrack", "--delete", "--proto", "udp"});
     RunTool("conntrack", call).IgnoreError();  // it fails if there is no such flow
   }

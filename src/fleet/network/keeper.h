@@ -22,12 +22,12 @@
 #include "src/fleet/network/mirror.h"
 #include "src/fleet/network/proxy.h"
 #include "src/fleet/network/self_test.h"
-#include "src/fleet/network/wishes.h"
+#include "src/fleet/network/settings_from_flags.h"
 
 namespace stele::fleet::network {
 
 struct KeeperOptions {
-  Wishes wishes;
+  SettingsFromFlags from_flags;
   std::string host;
   std::string address;
   std::string dns_server;  // the agent's, if containers can use it
@@ -37,7 +37,7 @@ struct KeeperOptions {
   std::function<void(const std::string& subnet, const std::string& problem)> report;
   Log info;
   Log warn;
-  std::function<Words()> store_endpoints;
+  std::function<Strings()> store_endpoints;
   // For the prober.
   absl::Duration lease_ttl;
   Prober::Publish report_tests;

@@ -12,7 +12,7 @@ namespace stele::fleet::network {
 
 enum class Mode { kVxlan, kWireguard };
 
-inline Words NamesOf(Mode /*unused*/) { return {"vxlan", "wireguard"}; }
+inline Strings NamesOf(Mode /*unused*/) { return {"vxlan", "wireguard"}; }
 inline std::string ModeName(Mode mode) { return NamesOf(mode)[static_cast<size_t>(mode)]; }
 
 // Clear of the defaults of podman, Docker and Kubernetes.

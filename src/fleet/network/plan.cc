@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/fleet/model/data.h"
-#include "src/fleet/model/visitor_ports.h"
+#include "src/fleet/model/traffic_ports.h"
 
 namespace stele::fleet::network {
 namespace {
@@ -54,7 +54,7 @@ std::set<std::string> ClaimsOf(const Service& service) {
   for (const Domain& domain : service.job->domains) names.insert(domain.name);
   for (const Instance& each : service.instances) {
     for (const Port& port : each.endpoint->ports) {
-      if (IsEntrance(port)) names.insert(absl::StrCat(port.host, "/", port.protocol));
+      if (IsIngressPort(port)) names.insert(absl::StrCat(port.host, "/", port.protocol));
     }
   }
   return names;
@@ -134,7 +134,7 @@ class Planner {
     PlaceProbe();
     AddTlsSettings();
     for (const auto& [number, service] : services_) AddSites(service);
-    for (const auto& [number, service] : services_) AddEntrances(service);
+    for (const auto& [number, service] : services_) AddIngressPorts(service);
     for (const auto& [number, service] : services_) {
       if (IsNeeded(service)) AddService(service);
     }
@@ -290,12 +290,13 @@ class Planner {
     (port == kHttpPort ? plan_.http_sites : plan_.tls_sites).push_back(std::move(site));
   }
 
-  void AddEntrances(const Service& service) {
+  void AddIngressPorts(const Service& service) {
     std::map<HostPort, Choice> choices;
     for (const Instance& each : service.instances) {
       const int rank = each.is_ready ? 1 + each.is_local : 0;
       for (const Port& port : each.endpoint->ports) {
-        if (IsEntrance(port)) choices[HostPortOf(port)].Offer(rank, {each.address, port.container});
+        if (IsIngressPort(port))
+          choices[HostPortOf(port)].Offer(rank, {each.address, port.container});
       }
     }
     std::map<HostPort, Choice> direct;
@@ -309,7 +310,7 @@ class Planner {
         direct[port] = std::move(choice);
       }
     }
-    AddSpreads({}, direct, plan_.entrances);
+    AddSpreads({}, direct, plan_.ingress_ports);
   }
 
   bool IsProxied(const HostPort& port) const {
@@ -367,7 +368,7 @@ std::set<HostPort> WantedPorts(const View& view) {
   std::set<HostPort> ports;
   for (const auto& [id, endpoint] : view.endpoints) {
     for (const Port& port : endpoint.ports) {
-      if (IsEntrance(port)) ports.insert(HostPortOf(port));
+      if (IsIngressPort(port)) ports.insert(HostPortOf(port));
     }
   }
   for (const auto& [name, job] : view.jobs) {

@@ -38,7 +38,7 @@ using Target = std::pair<Ipv4, int64_t>;
 
 // Spreads new connections over the targets.
 struct Spread {
-  Ipv4 address = {};  // a virtual one; not used by an entrance
+  Ipv4 address = {};  // a virtual one; not used by an ingress port
   Protocol protocol = Protocol::kTcp;
   std::set<int64_t> ports = {};  // empty: any port of any protocol
   std::vector<Target> targets = {};
@@ -69,7 +69,7 @@ struct Plan {
   std::set<std::set<Ipv4>> networks = {};  // the members of each network that one of them is on
   std::vector<Spread> services = {};       // the first that matches counts
   std::set<Ipv4> empty_services = {};
-  std::vector<Spread> entrances = {};
+  std::vector<Spread> ingress_ports = {};
   std::vector<Site> http_sites = {};  // the first that matches counts
   std::vector<Site> tls_sites = {};
   std::vector<NetworkFault> faults = {};

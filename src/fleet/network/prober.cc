@@ -94,7 +94,7 @@ void Prober::Run() {
 }
 
 NetworkReport Prober::Test(const ProbeTask& task) {
-  const Words peers = PeersToTest(task);
+  const Strings peers = PeersToTest(task);
   Checks local = task.local;
   for (size_t done = 0; done == 0 || done < peers.size(); done += kPeersPerBatch) {
     Checks none;
@@ -109,10 +109,10 @@ NetworkReport Prober::Test(const ProbeTask& task) {
   return report;
 }
 
-Words Prober::PeersToTest(const ProbeTask& task) {
+Strings Prober::PeersToTest(const ProbeTask& task) {
   std::erase_if(results_, [&task](const auto& each) { return !task.peers.contains(each.first); });
-  Words urgent;
-  Words others;
+  Strings urgent;
+  Strings others;
   for (const auto& [id, checks] : task.peers) {
     const auto [result, is_new] = results_.try_emplace(id);
     const bool is_requested = task.known.request != published_.request;

@@ -49,7 +49,7 @@ class Prober {
 
   void Run();
   NetworkReport Test(const ProbeTask& task);
-  Words PeersToTest(const ProbeTask& task);
+  Strings PeersToTest(const ProbeTask& task);
   void TestBatch(const ProbeTask& task, std::span<const std::string> peers, Checks& local);
 
   const absl::Duration lease_ttl_;

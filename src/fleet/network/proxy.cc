@@ -41,8 +41,8 @@ absl::Status Proxy::Apply(const Plan& plan) {
     if (former != 0) kill(former, SIGUSR1);
     std::filesystem::remove_all(directory_, ignored);
   } else {
-    Words command = {"haproxy", "-D",        "-C", directory_,
-                     "-f",      kNextConfig, "-p", directory_ / kPidFile};
+    Strings command = {"haproxy", "-D",        "-C", directory_,
+                       "-f",      kNextConfig, "-p", directory_ / kPidFile};
     if (former != 0) {
       command.insert(command.end(), {"-x", kProxySocket, "-sf", absl::StrCat(former)});
     }

@@ -9,8 +9,8 @@
 namespace stele::fleet::network {
 namespace {
 
-Words UsedSubnetTexts(const Plan& plan) {
-  Words texts;
+Strings UsedSubnetTexts(const Plan& plan) {
+  Strings texts;
   for (const Subnet& subnet : UsedSubnets(plan)) texts.push_back(subnet.Text());
   return texts;
 }
@@ -42,7 +42,7 @@ class Table {
 
   // `$set` stands for the addresses. Without any, there is no rule.
   void Rule(const std::string& rule, const std::set<Ipv4>& addresses) {
-    Words texts;
+    Strings texts;
     for (const Ipv4 address : addresses) texts.push_back(address.Text());
     if (!texts.empty()) Rule(absl::StrReplaceAll(rule, {{"$set", SetOf(texts)}}));
   }
@@ -64,7 +64,7 @@ class Table {
 
 std::string SpreadRule(const Spread& spread) {
   const bool has_ports = spread.targets.front().second != 0;
-  Words choices;
+  Strings choices;
   for (const auto& [address, port] : spread.targets) {
     choices.push_back(absl::StrCat(choices.size(), " : ", address.Text()));
     if (has_ports) absl::StrAppend(&choices.back(), " . ", port);
@@ -158,7 +158,7 @@ void AddDestinationNat(const Plan& plan, Table& table) {
                             plan.probe->Text()));
   }
   table.Chain("entrances");
-  for (const Spread& spread : plan.entrances) table.Rule(SpreadRule(spread));
+  for (const Spread& spread : plan.ingress_ports) table.Rule(SpreadRule(spread));
   // Before the engine's rules.
   table.Chain("prerouting", "nat hook prerouting priority -101");
   table.Rule(absl::StrCat("iifname $outside meta l4proto { tcp, udp } th dport ",
@@ -174,7 +174,7 @@ void AddSourceNat(const Plan& plan, Table& table) {
   table.Chain("postrouting", "nat hook postrouting priority 99");
   table.Rule("oifname != $ours iifname $bridge masquerade");
   table.Rule("oifname != $ours accept");
-  Words loops;
+  Strings loops;
   for (const Ipv4 each : plan.containers) loops.push_back(each.Text() + " . " + each.Text());
   if (plan.probe) loops.push_back(plan.probe->Text() + " . " + plan.probe->Text());
   if (!loops.empty()) {
@@ -189,7 +189,7 @@ void AddSourceNat(const Plan& plan, Table& table) {
 
 std::set<Ipv4> UdpTargets(const Plan& plan) {
   std::set<Ipv4> addresses;
-  for (const std::vector<Spread>* spreads : {&plan.services, &plan.entrances}) {
+  for (const std::vector<Spread>* spreads : {&plan.services, &plan.ingress_ports}) {
     for (const Spread& spread : *spreads) {
       if (!spread.ports.empty() && spread.protocol != Protocol::kUdp) continue;
       for (const Target& target : spread.targets) addresses.insert(target.first);
@@ -198,9 +198,9 @@ std::set<Ipv4> UdpTargets(const Plan& plan) {
   return addresses;
 }
 
-std::set<int64_t> UdpEntrances(const Plan& plan) {
+std::set<int64_t> UdpIngressPorts(const Plan& plan) {
   std::set<int64_t> ports;
-  for (const Spread& spread : plan.entrances) {
+  for (const Spread& spread : plan.ingress_ports) {
     if (spread.protocol == Protocol::kUdp) ports.insert(spread.ports.begin(), spread.ports.end());
   }
   return ports;
@@ -222,7 +222,7 @@ std::string Ruleset(const Plan& plan) {
   table.Chain("leave", "filter hook output priority raw");
   table.Rule("udp dport $port ip daddr $set notrack", PeerAddresses(plan));
   AddInput(plan, table);
-  // An entrance, or a port that the engine has published.
+  // An ingress port, or a port that the engine has published.
   table.Chain("published");
   table.Rule("ct status dnat ct original ip daddr != $virtual accept");
   table.Rule("drop");
@@ -233,19 +233,19 @@ std::string Ruleset(const Plan& plan) {
   return table.Text();
 }
 
-std::vector<Words> StaleFlows(const Plan& before, const Plan& after,
-                              const std::set<Ipv4>& host_addresses, bool had_gap) {
+std::vector<Strings> StaleFlows(const Plan& before, const Plan& after,
+                                const std::set<Ipv4>& host_addresses, bool had_gap) {
   // Each call reads the whole table. The other flows end when their client pauses.
   constexpr size_t kMaxCalls = 64;
-  std::vector<Words> calls;
+  std::vector<Strings> calls;
   const std::set<Ipv4> targets = UdpTargets(after);
   for (const Ipv4 address : UdpTargets(before)) {
     if (!targets.contains(address)) calls.push_back({"--dst-nat", "--reply-src", address.Text()});
   }
   calls.resize(std::min(calls.size(), kMaxCalls));
-  std::set<int64_t> ports = UdpEntrances(after);
+  std::set<int64_t> ports = UdpIngressPorts(after);
   if (!had_gap) {
-    for (const int64_t port : UdpEntrances(before)) ports.erase(port);
+    for (const int64_t port : UdpIngressPorts(before)) ports.erase(port);
   }
   for (const Ipv4 address : host_addresses) {
     // The next packet restores a flow to one of the host's own servers.

@@ -16,7 +16,7 @@ inline constexpr char kDeleteTable[] = "add table inet stele\ndelete table inet 
 
 // The arguments of `conntrack --delete` for the UDP flows that would keep to the old plan. With
 // `had_gap`, packets may have arrived while the old plan was not in force.
-std::vector<Words> StaleFlows(const Plan& before, const Plan& after,
-                              const std::set<Ipv4>& host_addresses, bool had_gap);
+std::vector<Strings> StaleFlows(const Plan& before, const Plan& after,
+                                const std::set<Ipv4>& host_addresses, bool had_gap);
 
 }  // namespace stele::fleet::network

@@ -9,7 +9,7 @@
 namespace stele::fleet::network {
 
 // An error names the program, and the package if the program is missing.
-inline absl::StatusOr<std::string> RunTool(const char* package, const text::Words& words,
+inline absl::StatusOr<std::string> RunTool(const char* package, const text::Strings& words,
                                            const std::string& input = "") {
   absl::StatusOr<std::string> output = RunProgramOn(input, words, absl::Seconds(30));
   if (output.ok()) return output;

@@ -124,9 +124,9 @@ absl::Status ApplyEntry(const Entry& entry, View& view) {
 
 }  // namespace
 
-Words View::Apply(const Changes& changes) {
+Strings View::Apply(const Changes& changes) {
   if (changes.is_snapshot) *this = {.is_loaded = true, .is_live = changes.revision != 0};
-  Words problems;
+  Strings problems;
   for (const Entry& entry : changes.entries) {
     const absl::Status applied = ApplyEntry(entry, *this);
     if (applied.ok()) continue;

@@ -64,7 +64,7 @@ struct View {
   int64_t test_request = 0;  // the revision of kNetworkTestKey
 
   // Returns a message for each malformed record.
-  Words Apply(const Changes& changes);
+  Strings Apply(const Changes& changes);
 };
 
 absl::StatusOr<Subnet> ParseRange(const std::string& text);

@@ -144,7 +144,7 @@ class HttpLockServer final : public FleetLockServer {
     const std::string& peer = request.remote_addr;
     const auto member = options_.members.find(params->id);
     const Claim claim = {params->id, member == options_.members.end() ? "" : member->second,
-                         IsLoopbackHost(peer) ? OwnAddresses() : Words{CanonicalAddress(peer)}};
+                         IsLoopbackHost(peer) ? OwnAddresses() : Strings{CanonicalAddress(peer)}};
     const absl::StatusOr<std::optional<Refusal>> refusal = lock_.TryLock(params->group, claim);
     if (!refusal.ok() || !*refusal) return OutcomeOf(refusal.status(), "failed_lock");
     return {409, KindOf((*refusal)->reason), (*refusal)->message};

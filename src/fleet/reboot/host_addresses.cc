@@ -43,8 +43,8 @@ bool IsLoopbackHost(const std::string& host) {
          (IsIpAddress(address) && address.starts_with("127."));
 }
 
-Words OwnAddresses() {
-  Words addresses = {OwnHostName()};
+Strings OwnAddresses() {
+  Strings addresses = {OwnHostName()};
   ifaddrs* first = nullptr;
   if (getifaddrs(&first) != 0) return addresses;
   for (const ifaddrs* each = first; each != nullptr; each = each->ifa_next) {
@@ -56,10 +56,10 @@ Words OwnAddresses() {
   return addresses;
 }
 
-Words AddressesOfUrl(const std::string& url) {
+Strings AddressesOfUrl(const std::string& url) {
   const absl::StatusOr<server::Url> parsed = server::ParseUrl(url);
   if (!parsed.ok() || !parsed->socket_path.empty()) return {};
-  Words addresses = {parsed->host};
+  Strings addresses = {parsed->host};
   const auto resolved = server::ParseSocketAddress(parsed->HostPort());
   if (!resolved.ok()) return addresses;
   for (const server::SocketAddress& each : *resolved) {

@@ -15,9 +15,9 @@ std::string CanonicalAddress(const std::string& text);
 bool IsLoopbackHost(const std::string& host);
 
 // This host's name, and its addresses except loopback and link-local ones.
-Words OwnAddresses();
+Strings OwnAddresses();
 
 // The host in `url` and the addresses that it resolves to. May wait for DNS.
-Words AddressesOfUrl(const std::string& url);
+Strings AddressesOfUrl(const std::string& url);
 
 }  // namespace stele::fleet::reboot

@@ -74,7 +74,7 @@ absl::StatusOr<std::optional<Refusal>> CheckGroup(const Group& group, absl::Time
         absl::StrCat("group ", group.name,
                      " allows no holders; change that with `stele reboot-lock set-max`")};
   }
-  Words ids;
+  Strings ids;
   for (const Holder& holder : group.holders) ids.push_back(Quoted(holder.claim.id));
   return Refusal{Refusal::Reason::kFull,
                  absl::StrCat("group ", group.name, " is held by ", absl::StrJoin(ids, ", "),
@@ -84,7 +84,7 @@ absl::StatusOr<std::optional<Refusal>> CheckGroup(const Group& group, absl::Time
 std::optional<Refusal> CheckQuorum(const LockState& state, const Claim& claim,
                                    const Voters& voters) {
   if (VotersOn(claim, voters).empty()) return std::nullopt;
-  Words absent;
+  Strings absent;
   for (const Voter& voter : voters) {
     std::string reason = PlannedAbsence(state, claim, voter);
     if (reason.empty() && !voter.problem.empty()) reason = "is unhealthy: " + voter.problem;

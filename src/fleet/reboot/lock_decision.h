@@ -15,8 +15,8 @@ namespace stele::fleet::reboot {
 struct Voter {
   uint64_t id = 0;
   std::string name = {};
-  Words hosts = {};  // the hosts in its URLs, and their addresses
-  Words client_urls = {};
+  Strings hosts = {};  // the hosts in its URLs, and their addresses
+  Strings client_urls = {};
   bool leads = false;
   std::string problem = {};  // empty: healthy
 };

@@ -24,14 +24,14 @@ struct Claim {
   // The name or hexadecimal ID of the store member on the host, or kNoMember. If it is empty,
   // members are matched by `id` and `addresses`.
   std::string member = {};
-  Words addresses = {};  // IP addresses and host names
+  Strings addresses = {};  // IP addresses and host names
 
   bool operator==(const Claim&) const = default;
 };
 
 struct Holder {
   Claim claim;
-  Words members = {};  // the names of those that matched when it got the lock
+  Strings members = {};  // the names of those that matched when it got the lock
   absl::Time since = absl::UnixEpoch();
 
   bool operator==(const Holder&) const = default;
@@ -40,7 +40,7 @@ struct Holder {
 struct Group {
   std::string name;
   int64_t max = 1;
-  Words windows = {};  // see window.h
+  Strings windows = {};  // see window.h
   std::string time_zone = "UTC";
   std::vector<Holder> holders = {};
 

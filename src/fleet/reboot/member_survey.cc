@@ -49,7 +49,7 @@ absl::StatusOr<Voters> ListVoters(client::Client& client) {
     voter.id = member.id();
     voter.name = member.name().empty() ? absl::StrCat(absl::Hex(member.id())) : member.name();
     voter.client_urls.assign(member.clienturls().begin(), member.clienturls().end());
-    Words urls = voter.client_urls;
+    Strings urls = voter.client_urls;
     urls.insert(urls.end(), member.peerurls().begin(), member.peerurls().end());
     for (const std::string& url : urls) {
       for (std::string& host : AddressesOfUrl(url)) voter.hosts.push_back(std::move(host));

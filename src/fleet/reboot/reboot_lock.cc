@@ -109,7 +109,7 @@ absl::Status RebootLock::SetMax(const std::string& group, int64_t max) const {
   });
 }
 
-absl::Status RebootLock::SetWindows(const std::string& group, const Words& windows,
+absl::Status RebootLock::SetWindows(const std::string& group, const Strings& windows,
                                     const std::string& time_zone) const {
   absl::Status valid = ValidateGroupName(group);
   valid.Update(Schedule::Parse(windows, time_zone).status());

@@ -33,7 +33,7 @@ class RebootLock {
 
   // These two create the group if necessary, and leave its holders alone.
   absl::Status SetMax(const std::string& group, int64_t max) const;
-  absl::Status SetWindows(const std::string& group, const Words& windows,
+  absl::Status SetWindows(const std::string& group, const Strings& windows,
                           const std::string& time_zone) const;
 
   // Always has the default group.

@@ -31,7 +31,7 @@ std::optional<size_t> DayNamed(const std::string& text) {
 std::vector<size_t> DaysIn(const std::string& text) {
   std::vector<size_t> days;
   for (const absl::string_view range : absl::StrSplit(text, ',')) {
-    const Words ends = absl::StrSplit(range, absl::MaxSplits('-', 1));
+    const Strings ends = absl::StrSplit(range, absl::MaxSplits('-', 1));
     const std::optional<size_t> first = DayNamed(ends.front());
     const std::optional<size_t> last = DayNamed(ends.back());
     if (!first || !last) return {};
@@ -42,7 +42,7 @@ std::vector<size_t> DaysIn(const std::string& text) {
 }
 
 std::optional<size_t> MinuteOfDay(const std::string& text) {
-  const Words parts = absl::StrSplit(text, ':');
+  const Strings parts = absl::StrSplit(text, ':');
   size_t hour = 0;
   size_t minute = 0;
   if (parts.size() != 2 || !absl::SimpleAtoi(parts[0], &hour) ||
@@ -56,7 +56,7 @@ bool MarkWindow(const std::string& text, std::vector<bool>& open) {
   const size_t digit = text.find_first_of("0123456789");
   if (digit == std::string::npos) return false;
   const std::vector<size_t> days = DaysIn(digit == 0 ? "mon-sun" : text.substr(0, digit));
-  const Words times = absl::StrSplit(text.substr(digit), absl::MaxSplits('-', 1));
+  const Strings times = absl::StrSplit(text.substr(digit), absl::MaxSplits('-', 1));
   const std::optional<size_t> start = MinuteOfDay(times.front());
   const std::optional<size_t> end = MinuteOfDay(times.back());
   if (days.empty() || !start || !end || start == end || start == kDayMinutes) return false;
@@ -79,7 +79,7 @@ bool IsZoneName(const std::string& name) {
 
 }  // namespace
 
-absl::StatusOr<Schedule> Schedule::Parse(const Words& windows, const std::string& time_zone) {
+absl::StatusOr<Schedule> Schedule::Parse(const Strings& windows, const std::string& time_zone) {
   Schedule schedule;
   if (!IsZoneName(time_zone) || !absl::LoadTimeZone(time_zone, &schedule.zone_)) {
     return absl::InvalidArgumentError(

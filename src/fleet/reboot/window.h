@@ -14,7 +14,7 @@ class Schedule {
  public:
   // Each window is `[DAYS ]HH:MM-HH:MM`, such as `Mon-Wed,Sat 22:00-02:00`; the days are those on
   // which it opens. Without windows, the schedule is always open.
-  static absl::StatusOr<Schedule> Parse(const Words& windows, const std::string& time_zone);
+  static absl::StatusOr<Schedule> Parse(const Strings& windows, const std::string& time_zone);
 
   bool IsOpen(absl::Time time) const;
 

@@ -107,7 +107,7 @@ bool Cluster::IsRunningTask(const Placed& placed, absl::Time now) const {
 }
 
 Demand Cluster::DemandOf(const std::string& job, const JobSpec& spec) const {
-  Words conflicts = spec.placement.not_beside;
+  Strings conflicts = spec.placement.not_beside;
   if (const auto others = shunned_by_.find(job); others != shunned_by_.end()) {
     conflicts.insert(conflicts.end(), others->second.begin(), others->second.end());
   }

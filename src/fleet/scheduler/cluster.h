@@ -58,8 +58,8 @@ struct Demand {
   const std::string& job;
   const JobSpec& spec;
   Resources reserved;
-  Words ports;
-  Words conflicts;  // the jobs that it must not be beside, by its rules or theirs
+  Strings ports;
+  Strings conflicts;  // the jobs that it must not be beside, by its rules or theirs
   int64_t max_per_host;
   int64_t format;      // of its records
   bool needs_address;  // on the fleet's network
@@ -88,7 +88,7 @@ class Cluster {
  private:
   std::vector<HostLoad> hosts_;
   std::map<std::string, std::vector<Placed>> instances_;
-  std::map<std::string, Words> shunned_by_;
+  std::map<std::string, Strings> shunned_by_;
   std::set<std::string> followed_;
   std::set<std::string> awaited_;
   std::set<std::string> addresses_;

@@ -97,8 +97,8 @@ DataMap::DataMap(const FleetState& state) : state_(state) {
 void DataMap::ReleaseSuperseded(Copies& copies) {
   for (auto& [host, copy] : copies) {
     for (const auto& [other, later] : copies) {
-      if (!IsInForce(copy) || later.generation <= copy.generation || later.origin.empty() ||
-          later.origin != copy.origin || !IsInForce(later)) {
+      if (!IsActive(copy) || later.generation <= copy.generation || later.origin.empty() ||
+          later.origin != copy.origin || !IsActive(later)) {
         continue;
       }
       copy.released = true;
@@ -128,7 +128,7 @@ std::vector<const Volume*> DataMap::ImageCopiesOf(const std::string& user) const
 
 // `stele.JOB.NAME` is for that job alone, and for the others of its project if it has one.
 bool DataMap::MayUse(const JobData& data, const std::string& name) const {
-  const Words parts = absl::StrSplit(name, absl::MaxSplits('.', 2));
+  const Strings parts = absl::StrSplit(name, absl::MaxSplits('.', 2));
   if (parts[0] != "stele" || parts.size() < 3 || parts[1] == data.job.name) return true;
   const std::string& project = data.container.project;
   const auto named = state_.jobs.find(parts[1]);
@@ -169,7 +169,7 @@ std::optional<Hold> DataMap::HoldOf(const JobData& data, const DataUse& use, int
     const bool is_mine = HasUser(copy, user) || WasLeftTo(data, slot, copy);
     std::optional<Hold> awaited = AwaitSuccessor(copy, copies);
     if (awaited && is_held && (is_mine || use.shared)) return awaited;
-    if (!IsInForce(copy)) continue;
+    if (!IsActive(copy)) continue;
     if (is_mine) (HasUser(copy, user) ? mine : inherited).push_back(&copy);
     (copy.users.empty() ? unused : used).hosts.insert(host);
   }
@@ -187,7 +187,7 @@ std::optional<Hold> DataMap::HoldOf(const JobData& data, int64_t slot) const {
   for (const DataUse& use : data.uses) Narrow(hold, HoldOf(data, use, slot));
   if (data.job.global || data.container.disposable) return hold;
   for (const Volume* copy : ImageCopiesOf(data.User(slot))) {
-    if (IsInForce(*copy)) Narrow(hold, Hold{{copy->host}, LabelOf(*copy)});
+    if (IsActive(*copy)) Narrow(hold, Hold{{copy->host}, LabelOf(*copy)});
     Narrow(hold, AwaitSuccessor(*copy, CopiesOf(copy->name)));
   }
   if (hold) return hold;
@@ -196,7 +196,7 @@ std::optional<Hold> DataMap::HoldOf(const JobData& data, int64_t slot) const {
     const JobData theirs(*sharer, sharer->current.spec.container);
     for (const DataUse& use : theirs.uses) Narrow(hold, HoldOf(theirs, use, 1));
     for (const Volume* copy : ImageCopiesOf(theirs.User(1))) {
-      if (IsInForce(*copy)) Narrow(hold, Hold{{copy->host}, LabelOf(*copy)});
+      if (IsActive(*copy)) Narrow(hold, Hold{{copy->host}, LabelOf(*copy)});
     }
   }
   return hold;
@@ -231,7 +231,7 @@ std::string DataMap::RemovalOn(const std::string& host, const JobData& data) con
 }
 
 std::string DataMap::OlderCopyOn(const std::string& host, const JobData& data, int64_t slot) const {
-  Words names;
+  Strings names;
   for (const DataUse& use : data.uses) names.push_back(use.volume.name);
   for (const auto& [target, name] : ImageVolumesOf(data, slot, host)) names.push_back(name);
   for (const std::string& name : names) {
@@ -287,7 +287,7 @@ void DataMap::Put(const JobData& data, const Volume& wanted, int64_t slot, const
   for (auto& [other, left] : copies) {
     // Only an operator decides against labelled data that may be the latest.
     if (!left.origin.empty() && !data.container.disposable) continue;
-    if (other == host || !IsInForce(left) || std::erase(left.users, user) == 0) continue;
+    if (other == host || !IsActive(left) || std::erase(left.users, user) == 0) continue;
     left.released = left.users.empty();
     changed_.emplace(wanted.name, other);
   }
@@ -324,8 +324,8 @@ void DataMap::Notice(const JobData& data, const Assignment& assignment,
   }
 }
 
-Words DataMap::FilledVolumesOf(const Assignment& assignment) const {
-  Words names;
+Strings DataMap::FilledVolumesOf(const Assignment& assignment) const {
+  Strings names;
   for (const DataUse& use : DataOf(assignment.job, assignment.container)) {
     names.push_back(use.volume.name);
   }
@@ -334,7 +334,7 @@ Words DataMap::FilledVolumesOf(const Assignment& assignment) const {
   }
   std::erase_if(names, [&](const std::string& name) {
     const auto copy = CopiesOf(name).find(assignment.host);
-    return copy == CopiesOf(name).end() || !copy->second.filled || !IsInForce(copy->second);
+    return copy == CopiesOf(name).end() || !copy->second.filled || !IsActive(copy->second);
   });
   return names;
 }
@@ -348,7 +348,7 @@ void DataMap::AssignBackups() {
     for (auto& entry : copies) {
       Volume& copy = entry.second;
       const auto found = std::ranges::find_if(jobs, [&copy](const Job* job) {
-        return IsInForce(copy) && copy.path.empty() &&
+        return IsActive(copy) && copy.path.empty() &&
                Mounts(job->name, job->current.spec.container, copy);
       });
       const std::string job = found == jobs.end() ? "" : (*found)->name;

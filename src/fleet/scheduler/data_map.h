@@ -47,7 +47,7 @@ class DataMap {
   // Returns the volumes that the slot's image has declared, by their mount point.
   StringMap ImageVolumesOf(const JobData& data, int64_t slot, const std::string& host) const;
   // Those of the assignment's volumes that its host must still have.
-  Words FilledVolumesOf(const Assignment& assignment) const;
+  Strings FilledVolumesOf(const Assignment& assignment) const;
   bool HasImageVolumes(const JobData& data, int64_t slot) const;
 
   // Notes that the slot is about to start on the host.

@@ -11,7 +11,7 @@
 namespace stele::fleet {
 namespace {
 
-bool DependsOnAny(const FleetState& state, const std::string& job, const Words& others,
+bool DependsOnAny(const FleetState& state, const std::string& job, const Strings& others,
                   std::set<std::string>& seen) {
   if (IsAmong(job, others)) return true;
   const auto stored = state.jobs.find(job);
@@ -29,7 +29,7 @@ std::vector<Volume> InnerVolumesOf(const FleetState& state, const Volume& outer)
     const ContainerSpec& spec = state.jobs.at(job).job->current.spec.container;
     for (const auto& [key, stored] : state.volumes) {
       const Volume& other = stored.volume;
-      if (other.host != outer.host || !IsInForce(other) || !Mounts(job, spec, other)) continue;
+      if (other.host != outer.host || !IsActive(other) || !Mounts(job, spec, other)) continue;
       const Mount* nearest = nullptr;
       for (const Mount& mount : spec.mounts) {
         if (IsAnonymous(mount) || !(other.target + "/").starts_with(mount.target + "/")) continue;
@@ -44,8 +44,8 @@ std::vector<Volume> InnerVolumesOf(const FleetState& state, const Volume& outer)
   return inner;
 }
 
-Words MigrationsOf(const FleetState& state, const Volume& volume) {
-  const Words users = JobsWith(state, volume);
+Strings MigrationsOf(const FleetState& state, const Volume& volume) {
+  const Strings users = JobsWith(state, volume);
   std::set<std::string> migrations;
   for (const auto& [name, stored] : state.jobs) {
     if (!stored.job) continue;

@@ -13,7 +13,7 @@ namespace stele::fleet {
 std::vector<Volume> InnerVolumesOf(const FleetState& state, const Volume& outer);
 
 // The jobs that others wait for to complete, and that may have changed the volume's data.
-Words MigrationsOf(const FleetState& state, const Volume& volume);
+Strings MigrationsOf(const FleetState& state, const Volume& volume);
 
 // Whether the job is such a migration, and the data was replaced after its last run.
 bool HasUnmigratedData(const FleetState& state, const std::string& job);

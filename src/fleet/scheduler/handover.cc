@@ -11,10 +11,10 @@ bool HasDomain(const JobSpec& spec, const Domain& domain) {
   return std::ranges::count(spec.domains, domain.name, &Domain::name) > 0;
 }
 
-bool HasEntrance(const JobSpec& spec, const Port& port) {
-  return IsEntrance(port) && !spec.container.networks.empty() &&
+bool HasIngressPort(const JobSpec& spec, const Port& port) {
+  return IsIngressPort(port) && !spec.container.networks.empty() &&
          std::ranges::any_of(spec.container.ports, [&port](const Port& each) {
-           return IsEntrance(each) && each.host == port.host && each.protocol == port.protocol;
+           return IsIngressPort(each) && each.host == port.host && each.protocol == port.protocol;
          });
 }
 
@@ -24,7 +24,7 @@ bool SharesIngress(const JobSpec& first, const JobSpec& second) {
   return std::ranges::any_of(first.domains,
                              [&](const Domain& each) { return HasDomain(second, each); }) ||
          std::ranges::any_of(first.container.ports,
-                             [&](const Port& each) { return HasEntrance(second, each); });
+                             [&](const Port& each) { return HasIngressPort(second, each); });
 }
 
 JobSpec KeepingIngress(JobSpec next, const JobSpec& present, const JobSpec& successor) {
@@ -43,7 +43,7 @@ JobSpec KeepingIngress(JobSpec next, const JobSpec& present, const JobSpec& succ
   }
   for (Port port : present.container.ports) {
     port.container = moved(port.container);
-    if (HasEntrance(successor, port) && !HasEntrance(next, port)) {
+    if (HasIngressPort(successor, port) && !HasIngressPort(next, port)) {
       next.container.ports.push_back(port);
     }
   }
@@ -52,7 +52,7 @@ JobSpec KeepingIngress(JobSpec next, const JobSpec& present, const JobSpec& succ
 
 bool WritesSameData(const Job& first, const Job& second) {
   const auto written = [](const Job& job) {
-    Words names;
+    Strings names;
     for (const Mount& mount : job.current.spec.container.mounts) {
       if (mount.read_only) continue;
       if (!mount.volume.empty()) names.push_back(mount.volume);
@@ -62,7 +62,7 @@ bool WritesSameData(const Job& first, const Job& second) {
     }
     return names;
   };
-  const Words names = written(first);
+  const Strings names = written(first);
   return std::ranges::find_first_of(names, written(second)) != names.end();
 }
 

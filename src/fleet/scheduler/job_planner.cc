@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "src/fleet/model/visitor_ports.h"
+#include "src/fleet/model/traffic_ports.h"
 #include "src/fleet/scheduler/placer.h"
 #include "src/fleet/scheduler/slot.h"
 
@@ -133,9 +133,9 @@ class JobPlanner {
         placed.assignment->tried.size() + 1 >= kHostsToTry) {
       return;
     }
-    Wish wish = {placed.assignment->slot, nullptr, placed.assignment->tried};
-    wish.tried.push_back(placed.assignment->host);
-    const HostLoad* other = placer_.Choose(wish);
+    PlacementRequest request = {placed.assignment->slot, nullptr, placed.assignment->tried};
+    request.tried.push_back(placed.assignment->host);
+    const HostLoad* other = placer_.Choose(request);
     if (other == nullptr || other == placed.load) return;
     slot.GiveUp(planning_, placed);
     if (!slot.live.empty()) SetStaying(*slot.live.back(), true);
@@ -188,21 +188,21 @@ class JobPlanner {
       progress_.is_settled = false;
       return slot.RemoveGone(planning_, /*also_lost=*/false);
     }
-    const Wish wish = {number, slot.home, slot.tried};
+    const PlacementRequest request = {number, slot.home, slot.tried};
     const bool stops_first =
         StopsFirstIn(number) || std::ranges::any_of(slot.stopping, [&](const Placed* old) {
-          return old->load == wish.home && KeepsItsHost(wish, *old->assignment);
+          return old->load == request.home && KeepsItsHost(request, *old->assignment);
         });
-    HostLoad* load = slot.MustWait(spec_, stops_first) ? nullptr : placer_.Choose(wish);
+    HostLoad* load = slot.MustWait(spec_, stops_first) ? nullptr : placer_.Choose(request);
     if (load == nullptr) {
       slot.RemoveGone(planning_, /*also_lost=*/false);
-      if (slot.stopping.empty()) return NoteNoRoom(planning_.plan.unplaced, wish);
+      if (slot.stopping.empty()) return NoteNoRoom(planning_.plan.unplaced, request);
       // The new instance may need the capacity that its predecessor is about to free.
       progress_.is_settled = false;
       ++in_flight_;
       return;
     }
-    Action action = Start(wish, *load, nullptr);
+    Action action = Start(request, *load, nullptr);
     for (const Placed* predecessor : slot.stopped) KeepPortOpen(*predecessor, *action.write);
     slot.MoveGoneTo(action);
     planning_.plan.actions.push_back(std::move(action));
@@ -245,15 +245,15 @@ class JobPlanner {
   }
 
   // Clients know the host of a fixed port, so the successor waits for that port.
-  bool KeepsItsHost(const Wish& wish, const Assignment& old) {
-    if (wish.home == nullptr || spec_.update.order == UpdatePolicy::Order::kStartFirst) {
+  bool KeepsItsHost(const PlacementRequest& request, const Assignment& old) {
+    if (request.home == nullptr || spec_.update.order == UpdatePolicy::Order::kStartFirst) {
       return false;
     }
-    const Words held = FixedPorts(old);
+    const Strings held = FixedPorts(old);
     if (std::ranges::find_first_of(held, demand_.ports) == held.end()) return false;
-    Occupy(wish.home, old, -1);
-    const bool fits = !Obstacle(*wish.home, demand_);
-    Occupy(wish.home, old, 1);
+    Occupy(request.home, old, -1);
+    const bool fits = !Obstacle(*request.home, demand_);
+    Occupy(request.home, old, 1);
     return fits;
   }
 
@@ -266,32 +266,33 @@ class JobPlanner {
     // A task that has just failed would run again if it were moved.
     if (placed.Is(InstanceStatus::State::kExited) && !old.finished) return;
     const std::string reason = ReasonToMove(placed);
-    const Wish wish = {old.slot, reason.empty() ? placed.load : nullptr, slot.tried};
+    const PlacementRequest request = {old.slot, reason.empty() ? placed.load : nullptr, slot.tried};
     SetStaying(placed, false);
     const bool stops_first = StopsFirstIn(old.slot) || old.container.exclusive || old.finished ||
-                             KeepsItsHost(wish, old);
-    HostLoad* load = placer_.Choose(wish);
+                             KeepsItsHost(request, old);
+    HostLoad* load = placer_.Choose(request);
     if (load != nullptr && !stops_first) {
-      planning_.plan.actions.push_back(Start(wish, *load, &placed));
+      planning_.plan.actions.push_back(Start(request, *load, &placed));
       progress_.is_moving = true;
       return;
     }
     // Room that is about to be free is better than an interruption.
     if (!stops_first && has_stopping_) return SetStaying(placed, true);
     Occupy(placed.load, old, -1);
-    const bool fits = load != nullptr || (wish.home != nullptr && placer_.Choose(wish) != nullptr);
-    if (!fits && !IsEvicted(placed)) NoteNoRoom(planning_.plan.unmoved, wish);
+    const bool fits =
+        load != nullptr || (request.home != nullptr && placer_.Choose(request) != nullptr);
+    if (!fits && !IsEvicted(placed)) NoteNoRoom(planning_.plan.unmoved, request);
     Occupy(placed.load, old, 1);
     if (!fits && !IsEvicted(placed)) return SetStaying(placed, true);
     slot.Stop(planning_, placed, reason.empty() ? "it is outdated" : reason);
     ++in_flight_;
   }
 
-  Action Start(const Wish& wish, HostLoad& load, const Placed* replaces) {
+  Action Start(const PlacementRequest& request, HostLoad& load, const Placed* replaces) {
     progress_.is_settled = false;
     ++in_flight_;
     placer_.Count(load);
-    return StartAction(planning_, data_, demand_, wish.slot, load, replaces, wish.tried);
+    return StartAction(planning_, data_, demand_, request.slot, load, replaces, request.tried);
   }
 
   // A domain leaves a port that works only for another one that does.
@@ -312,9 +313,9 @@ class JobPlanner {
         asks && assignment.image_volumes
             ? planning_.data.ImageVolumesOf(data_, assignment.slot, assignment.host)
             : assignment.image_volumes;
-    const Words filled = planning_.data.FilledVolumesOf(assignment);
+    const Strings filled = planning_.data.FilledVolumesOf(assignment);
     const bool is_current = assignment.container == job_.current.spec.container;
-    const std::optional<Words>& sharers = is_current ? job_.current.sharers : assignment.sharers;
+    const std::optional<Strings>& sharers = is_current ? job_.current.sharers : assignment.sharers;
     const bool has_new_volumes = volumes != assignment.image_volumes ||
                                  filled != assignment.filled_volumes ||
                                  sharers != assignment.sharers;
@@ -349,11 +350,11 @@ class JobPlanner {
     if (shortfall.count++ == 0) shortfall.reason = reason;
   }
 
-  void NoteNoRoom(std::map<std::string, Shortfall>& shortfalls, const Wish& wish) {
-    if (job_.global && wish.home == nullptr) return;  // its host is missing
+  void NoteNoRoom(std::map<std::string, Shortfall>& shortfalls, const PlacementRequest& request) {
+    if (job_.global && request.home == nullptr) return;  // its host is missing
     if (shortfalls.contains(job_.name)) return Note(shortfalls, "");
-    Note(shortfalls, placer_.Explain(wish));
-    const std::optional<Hold> hold = planning_.data.HoldOf(data_, wish.slot);
+    Note(shortfalls, placer_.Explain(request));
+    const std::optional<Hold> hold = planning_.data.HoldOf(data_, request.slot);
     if (hold && !hold->hosts.empty()) shortfalls[job_.name].host = *hold->hosts.begin();
   }
 

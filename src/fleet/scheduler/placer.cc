@@ -15,17 +15,18 @@ Placer::Placer(Planning& planning, const Demand& demand, const JobData& data)
   }
 }
 
-MaybeRefusal Placer::RefusalOf(const HostLoad& load, const Wish& wish, bool is_held) const {
+MaybeRefusal Placer::RefusalOf(const HostLoad& load, const PlacementRequest& request,
+                               bool is_held) const {
   if (MaybeRefusal obstacle = Obstacle(load, demand_)) return obstacle;
   const std::string& host = load.host->name;
   if (std::string volume = planning_.data.RemovalOn(host, data_); !volume.empty()) {
     return Refusal{Refusal::Kind::kRemovingVolume, std::move(volume)};
   }
-  if (std::string older = planning_.data.OlderCopyOn(host, data_, wish.slot); !older.empty()) {
+  if (std::string older = planning_.data.OlderCopyOn(host, data_, request.slot); !older.empty()) {
     return Refusal{Refusal::Kind::kOlderCopy, std::move(older)};
   }
   if (is_held) return std::nullopt;
-  if (std::ranges::count(wish.tried, host) > 0) return Refusal{Refusal::Kind::kCannotStart};
+  if (std::ranges::count(request.tried, host) > 0) return Refusal{Refusal::Kind::kCannotStart};
   // The first of the jobs that share a volume chooses for all.
   Resources wanted = demand_.reserved;
   for (const Demand& sharer : sharers_) {
@@ -42,13 +43,13 @@ MaybeRefusal Placer::RefusalOf(const HostLoad& load, const Wish& wish, bool is_h
   return std::nullopt;
 }
 
-HostLoad* Placer::Choose(const Wish& wish) {
-  const std::optional<Hold> hold = planning_.data.HoldOf(data_, wish.slot);
+HostLoad* Placer::Choose(const PlacementRequest& request) {
+  const std::optional<Hold> hold = planning_.data.HoldOf(data_, request.slot);
   const auto takes = [&](const HostLoad& load) {
     return (!hold || hold->hosts.contains(load.host->name)) &&
-           !RefusalOf(load, wish, hold.has_value());
+           !RefusalOf(load, request, hold.has_value());
   };
-  if (wish.home != nullptr && takes(*wish.home)) return wish.home;
+  if (request.home != nullptr && takes(*request.home)) return request.home;
   if (data_.job.global) return nullptr;
   if (!hold) {
     if (!picker_) picker_.emplace(planning_.cluster.hosts(), demand_);
@@ -65,26 +66,27 @@ HostLoad* Placer::Choose(const Wish& wish) {
   return best;
 }
 
-std::string Placer::Explain(const Wish& wish) const {
+std::string Placer::Explain(const PlacementRequest& request) const {
   const std::vector<HostLoad>& hosts = planning_.cluster.hosts();
-  const std::optional<Hold> hold = planning_.data.HoldOf(data_, wish.slot);
+  const std::optional<Hold> hold = planning_.data.HoldOf(data_, request.slot);
   if (hold && hold->hosts.empty()) return hold->problem;
   if (hold) {
     const std::string& name = *hold->hosts.begin();
     const auto load = std::ranges::find(hosts, name, [](auto& each) { return each.host->name; });
     return absl::StrCat(
         "it waits for its ", hold->volume, " on ", name, ": ",
-        load == hosts.end() ? "down" : Describe(RefusalOf(*load, wish, true)),
+        load == hosts.end() ? "down" : Describe(RefusalOf(*load, request, true)),
         "; `stele fleet volumes release` lets it start empty elsewhere",
         load == hosts.end() ? "" : ", and `stele fleet volumes move` takes a volume along");
   }
-  if (data_.job.global && wish.home != nullptr) {
-    return absl::StrCat(wish.home->host->name, ": ", Describe(RefusalOf(*wish.home, wish, false)));
+  if (data_.job.global && request.home != nullptr) {
+    return absl::StrCat(request.home->host->name, ": ",
+                        Describe(RefusalOf(*request.home, request, false)));
   }
   if (hosts.empty()) return "no host is up; start stele-agent on one";
   std::map<std::string, int64_t> counts;
   for (const HostLoad& load : hosts) {
-    if (const MaybeRefusal refusal = RefusalOf(load, wish, false)) ++counts[Describe(refusal)];
+    if (const MaybeRefusal refusal = RefusalOf(load, request, false)) ++counts[Describe(refusal)];
   }
   std::string text;
   for (const auto& [reason, count] : counts) {

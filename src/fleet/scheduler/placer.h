@@ -13,10 +13,10 @@
 namespace stele::fleet {
 
 // What the placement of one slot must consider in addition to its job's demand.
-struct Wish {
+struct PlacementRequest {
   int64_t slot = 1;
   HostLoad* home = nullptr;  // is preferred, because it has the image
-  Words tried = {};          // the hosts that could not start it
+  Strings tried = {};        // the hosts that could not start it
 };
 
 class Placer {
@@ -24,9 +24,9 @@ class Placer {
   Placer(Planning& planning, const Demand& demand, const JobData& data);
 
   // Returns the best host, or null if no host can take the instance.
-  HostLoad* Choose(const Wish& wish);
+  HostLoad* Choose(const PlacementRequest& request);
   // Why Choose finds no host.
-  std::string Explain(const Wish& wish) const;
+  std::string Explain(const PlacementRequest& request) const;
   // Call it for each instance that was placed.
   void Count(const HostLoad& load);
 
@@ -34,7 +34,7 @@ class Placer {
   bool FitsBesides(const HostLoad& load) const;
 
  private:
-  MaybeRefusal RefusalOf(const HostLoad& load, const Wish& wish, bool is_held) const;
+  MaybeRefusal RefusalOf(const HostLoad& load, const PlacementRequest& request, bool is_held) const;
 
   Planning& planning_;
   const Demand& demand_;

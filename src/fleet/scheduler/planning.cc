@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/fleet/model/databases.h"
-#include "src/fleet/model/visitor_ports.h"
+#include "src/fleet/model/traffic_ports.h"
 
 namespace stele::fleet {
 namespace {
@@ -72,7 +72,7 @@ void KeepPortOpen(const Placed& predecessor, Assignment& assignment) {
 }
 
 Action StartAction(Planning& planning, const JobData& data, const Demand& demand, int64_t slot,
-                   HostLoad& load, const Placed* replaces, const Words& tried) {
+                   HostLoad& load, const Placed* replaces, const Strings& tried) {
   const Job& job = data.job;
   planning.data.Claim(data, slot, load.host->name);
   const JobVersion& target = TargetOf(job);

@@ -38,7 +38,7 @@ absl::Time EndOfSlot(const Job& job, int64_t slot);
 
 // Makes a new assignment, and adds it to the host's load and to the data map.
 Action StartAction(Planning& planning, const JobData& data, const Demand& demand, int64_t slot,
-                   HostLoad& load, const Placed* replaces, const Words& tried = {});
+                   HostLoad& load, const Placed* replaces, const Strings& tried = {});
 
 // If the predecessor had the first published port open, the new instance is not ready without it.
 void KeepPortOpen(const Placed& predecessor, Assignment& assignment);

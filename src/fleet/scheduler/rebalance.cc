@@ -32,7 +32,7 @@ bool Rebalance(Planning& planning, const Job& job, std::vector<Placed>& instance
   };
   const JobData data(job, spec.container);
   Placed* source = nullptr;
-  Words failed_hosts;
+  Strings failed_hosts;
   for (Placed& placed : instances) {
     failed_hosts.insert(failed_hosts.end(), placed.assignment->tried.begin(),
                         placed.assignment->tried.end());

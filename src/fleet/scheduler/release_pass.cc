@@ -48,7 +48,7 @@ bool ReleasePass::IsStuck(const ReleaseStep& step) const {
          });
 }
 
-bool ReleasePass::NeedsRoomOf(const ReleaseStep& step, const Words& others) const {
+bool ReleasePass::NeedsRoomOf(const ReleaseStep& step, const Strings& others) const {
   const auto& shortfalls = plan.unplaced.contains(step.job) ? plan.unplaced : plan.unmoved;
   if (!shortfalls.contains(step.job) || others.empty() || Actual(step) == nullptr) return false;
   const std::string& home = shortfalls.at(step.job).host;
@@ -70,8 +70,8 @@ bool ReleasePass::NeedsRoomOf(const ReleaseStep& step, const Words& others) cons
   });
 }
 
-Words ReleasePass::Select(const std::function<bool(const ReleaseStep&)>& condition) const {
-  Words names;
+Strings ReleasePass::Select(const std::function<bool(const ReleaseStep&)>& condition) const {
+  Strings names;
   for (const ReleaseStep& step : release.steps) {
     if (condition(step)) names.push_back(step.job);
   }
@@ -96,7 +96,7 @@ bool ReleasePass::Put(const ReleaseStep& step, const std::optional<Job>& job) {
   return true;
 }
 
-std::set<std::string> WithDependencies(Words jobs,
+std::set<std::string> WithDependencies(Strings jobs,
                                        const std::function<const Job*(const std::string&)>& find) {
   std::set<std::string> all;
   while (!jobs.empty()) {

@@ -40,10 +40,10 @@ class ReleasePass {
   // Whether the job lacks capacity, or has an instance that is failing or needs an operator.
   bool IsStuck(const ReleaseStep& step) const;
   // Whether the step's job cannot be placed, and a host could take it without the jobs `others`.
-  bool NeedsRoomOf(const ReleaseStep& step, const Words& others) const;
+  bool NeedsRoomOf(const ReleaseStep& step, const Strings& others) const;
 
   // The names of the steps that meet the condition.
-  Words Select(const std::function<bool(const ReleaseStep&)>& condition) const;
+  Strings Select(const std::function<bool(const ReleaseStep&)>& condition) const;
 
   // Writes the job, or deletes it if `job` is empty. Returns false if that must wait for the next
   // pass.
@@ -64,7 +64,7 @@ class ReleasePass {
 };
 
 // `jobs`, and all that they depend on. `find` returns null for an unknown name.
-std::set<std::string> WithDependencies(Words jobs,
+std::set<std::string> WithDependencies(Strings jobs,
                                        const std::function<const Job*(const std::string&)>& find);
 
 void UpdateJobs(ReleasePass& pass);  // release_update.cc

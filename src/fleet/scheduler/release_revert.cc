@@ -44,7 +44,7 @@ class ReleaseRevert {
     return std::ranges::any_of(release_.steps, condition);
   }
 
-  std::set<std::string> Closure(const Words& jobs) const {
+  std::set<std::string> Closure(const Strings& jobs) const {
     return WithDependencies(
         jobs, [this](const std::string& name) { return JobNamed(pass_.state, name); });
   }
@@ -167,7 +167,7 @@ class ReleaseRevert {
 
   // The jobs on which new code that still runs depends.
   std::set<std::string> StillNeeded() const {
-    Words direct;
+    Strings direct;
     for (const ReleaseStep& step : release_.steps) {
       if (!pass_.RunsTask(step) && (pass_.Old(step) == nullptr || !IsBusy(step))) continue;
       const Job* job = step.state == StepState::kReturned ? pass_.Target(step) : pass_.Actual(step);
@@ -231,7 +231,7 @@ class ReleaseRevert {
 
   // New jobs are removed last, because others may use them without naming them as dependencies.
   void RemoveNewJobs() {
-    const Words added = pass_.Select([this](const ReleaseStep& step) { return IsNew(step); });
+    const Strings added = pass_.Select([this](const ReleaseStep& step) { return IsNew(step); });
     const bool lacks_room = Any([&](const ReleaseStep& step) {
       return pass_.Old(step) != nullptr && pass_.NeedsRoomOf(step, added);
     });

@@ -138,7 +138,7 @@ absl::StatusOr<StoredProject> BeginRollback(const FleetState& state, const std::
         absl::StrCat("project ", name, " is not rolled back, because ", cause,
                      "; apply the file that you want, or use `stele fleet rollback JOB`"));
   };
-  const Words jobs = JobsOfProject(state, name);
+  const Strings jobs = JobsOfProject(state, name);
   if (jobs.empty()) return refusal("it has no jobs");
   if (ProjectNamed(state, name) == nullptr) return refusal("it has no stored release");
   StoredProject project = *ProjectNamed(state, name);

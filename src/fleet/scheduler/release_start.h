@@ -12,8 +12,8 @@ namespace stele::fleet {
 struct ReleaseRequest {
   std::string project;
   std::vector<JobRequest> jobs = {};
-  Words removed = {};
-  Words restarted = {};  // see ReleaseStep::restarts
+  Strings removed = {};
+  Strings restarted = {};  // see ReleaseStep::restarts
 };
 
 // The project with a release that supersedes its last one. It keeps the last one if that already

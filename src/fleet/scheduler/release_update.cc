@@ -3,8 +3,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/fleet/model/deployment.h"
+#include "src/fleet/model/traffic_ports.h"
 #include "src/fleet/model/validation.h"
-#include "src/fleet/model/visitor_ports.h"
 #include "src/fleet/scheduler/dependencies.h"
 #include "src/fleet/scheduler/handover.h"
 #include "src/fleet/scheduler/release_pass.h"
@@ -30,7 +30,7 @@ class ReleaseUpdate {
       if (step.state == StepState::kStarted && pass_.Actual(step) != nullptr) Observe(step);
     }
     if (StopOnFailure()) return;
-    const Words tasks =
+    const Strings tasks =
         pass_.Select([this](const ReleaseStep& step) { return RunsEarlierTask(step); });
     for (ReleaseStep& step : release_.steps) {
       if (step.target.empty() || step.state != StepState::kWaiting) continue;
@@ -164,7 +164,7 @@ class ReleaseUpdate {
   }
 
   // The jobs that get ingress which this one has now.
-  Words SuccessorsOf(const ReleaseStep& step) const {
+  Strings SuccessorsOf(const ReleaseStep& step) const {
     const Job* job = pass_.Actual(step);
     if (job == nullptr || !SharesIngress(job->current.spec, job->current.spec)) return {};
     return pass_.Select([&](const ReleaseStep& other) {
@@ -251,7 +251,8 @@ class ReleaseUpdate {
     const Job* before = pass_.Actual(step);
     if (!RemoveRivalsOf(step)) return;
     JobSpec spec = target.current.spec;
-    for (const std::string& name : UnreadySuccessor(step).empty() ? Words() : SuccessorsOf(step)) {
+    for (const std::string& name :
+         UnreadySuccessor(step).empty() ? Strings() : SuccessorsOf(step)) {
       spec = KeepingIngress(spec, before->current.spec,
                             pass_.Target(*release_.StepOf(name))->current.spec);
     }
@@ -330,7 +331,7 @@ class ReleaseUpdate {
     const bool is_updated = std::ranges::all_of(release_.steps, [this](const ReleaseStep& step) {
       return step.target.empty() || HasSucceeded(step);
     });
-    const Words former = pass_.Select([](const ReleaseStep& step) { return step.removes; });
+    const Strings former = pass_.Select([](const ReleaseStep& step) { return step.removes; });
     const bool lacks_room = std::ranges::any_of(release_.steps, [&](const ReleaseStep& step) {
       return step.state == StepState::kStarted && pass_.NeedsRoomOf(step, former);
     });

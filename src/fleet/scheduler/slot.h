@@ -20,7 +20,7 @@ struct Slot {
   std::vector<Placed*> lost;
   std::vector<Placed*> abandoned;  // on a lost host, and not to be resumed
   HostLoad* home = nullptr;        // the host of its last instance, if that is up
-  Words tried = {};                // the hosts that could not start it
+  Strings tried = {};              // the hosts that could not start it
 
   void Stop(Planning& planning, Placed& placed, const std::string& reason);
   // Abandons an instance that failed to start, and keeps its successors away from its host.

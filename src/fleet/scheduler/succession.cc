@@ -10,8 +10,8 @@
 
 namespace stele::fleet {
 
-Words JobsWith(const FleetState& state, const Volume& volume) {
-  Words jobs;
+Strings JobsWith(const FleetState& state, const Volume& volume) {
+  Strings jobs;
   for (const auto& [name, stored] : state.jobs) {
     if (stored.job && Mounts(name, stored.job->current.spec.container, volume)) {
       jobs.push_back(name);
@@ -50,7 +50,7 @@ std::vector<Volume> RivalsOf(const FleetState& state, const Volume& copy) {
   std::vector<Volume> rivals;
   for (const auto& [key, stored] : state.volumes) {
     const Volume& other = stored.volume;
-    if (other.name != copy.name || !IsInForce(other) || IsForeign(other, copy.project)) continue;
+    if (other.name != copy.name || !IsActive(other) || IsForeign(other, copy.project)) continue;
     if (is_shared || other.host == copy.host || other.users.empty() || copy.users.empty() ||
         std::ranges::any_of(other.users, is_same_slot)) {
       rivals.push_back(other);
@@ -66,7 +66,7 @@ Transaction RecordChange(const FleetState& state, const Volume& copy) {
   return {{{key, Guard::Field::kModRevision, revision}}, {{key, Encode(copy)}}};
 }
 
-Transaction Succession(const FleetState& state, Volume copy) {
+Transaction ActivateCopy(const FleetState& state, Volume copy) {
   Transaction transaction;
   for (Volume& rival : RivalsOf(state, copy)) {
     for (const std::string& user : rival.users) {

@@ -9,7 +9,7 @@
 namespace stele::fleet {
 
 // The jobs that mount the volume.
-Words JobsWith(const FleetState& state, const Volume& volume);
+Strings JobsWith(const FleetState& state, const Volume& volume);
 // A host whose agent knows no labels and transfers; empty if there is none.
 std::string HostWithOldAgent(const FleetState& state);
 
@@ -20,7 +20,7 @@ std::vector<Volume> RivalsOf(const FleetState& state, const Volume& copy);
 // Writes the record unless it has changed since `state`.
 Transaction RecordChange(const FleetState& state, const Volume& copy);
 // Makes `copy` the one to use. Its host must have its `content` ready.
-Transaction Succession(const FleetState& state, Volume copy);
+Transaction ActivateCopy(const FleetState& state, Volume copy);
 
 // What `state` would be after the transaction.
 FleetState StateAfter(FleetState state, const Transaction& transaction);

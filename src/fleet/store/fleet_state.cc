@@ -105,7 +105,7 @@ absl::Status ApplyImageName(FleetState& state, const std::string& name, const En
 }
 
 // `path` is `releases/PROJECT/head` or `releases/PROJECT/JOB/HASH`.
-absl::Status ApplyReleaseRecord(FleetState& state, const Words& path, const Entry& entry) {
+absl::Status ApplyReleaseRecord(FleetState& state, const Strings& path, const Entry& entry) {
   StoredProject& project = state.projects[path[1]];
   if (path.size() == 3) {
     project.release.reset();
@@ -131,7 +131,7 @@ absl::Status ApplyEntry(FleetState& state, const Entry& entry) {
     state.scheduler = entry.value ? DecodeSchedulerName(*entry.value).value_or("?") : "";
   }
   if (!key.starts_with(kRoot)) return absl::OkStatus();
-  const Words path = absl::StrSplit(key.substr(sizeof(kRoot) - 1), '/');
+  const Strings path = absl::StrSplit(key.substr(sizeof(kRoot) - 1), '/');
   if (key.starts_with(kJobsPrefix)) {
     return ApplyJob(state, key.substr(sizeof(kJobsPrefix) - 1), entry);
   }
@@ -167,9 +167,9 @@ absl::Status ApplyEntry(FleetState& state, const Entry& entry) {
 
 }  // namespace
 
-Words FleetState::Apply(const Changes& changes) {
+Strings FleetState::Apply(const Changes& changes) {
   if (changes.is_snapshot) *this = {};
-  Words messages;
+  Strings messages;
   for (const Entry& entry : changes.entries) {
     malformed.erase(entry.key);
     const absl::Status applied = ApplyEntry(*this, entry);
@@ -192,8 +192,8 @@ const Job* JobNamed(const FleetState& state, const std::string& name) {
   return JobIn(state.jobs, name);
 }
 
-Words JobsOfProject(const FleetState& state, const std::string& project) {
-  Words jobs;
+Strings JobsOfProject(const FleetState& state, const std::string& project) {
+  Strings jobs;
   for (const auto& [name, stored] : state.jobs) {
     if (stored.job && stored.job->current.spec.container.project == project) jobs.push_back(name);
   }

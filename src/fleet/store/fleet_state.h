@@ -82,12 +82,12 @@ struct FleetState {
   std::map<std::string, std::string> malformed;
 
   // Returns a message for each malformed record among the changes.
-  Words Apply(const Changes& changes);
+  Strings Apply(const Changes& changes);
 };
 
 // Null if its record is missing or malformed.
 const Job* JobNamed(const FleetState& state, const std::string& name);
-Words JobsOfProject(const FleetState& state, const std::string& project);
+Strings JobsOfProject(const FleetState& state, const std::string& project);
 // Null unless the project has a release.
 const StoredProject* ProjectNamed(const FleetState& state, const std::string& name);
 

@@ -104,8 +104,8 @@ int64_t TlsRecords::LastRevision() const {
   return last;
 }
 
-Words TlsRecords::OperatorsRecords() const {
-  Words keys;
+Strings TlsRecords::OperatorsRecords() const {
+  Strings keys;
   if (settings) keys.emplace_back(kTlsSettingsKey);
   for (const auto& [name, certificate] : certificates) {
     if (certificate.acme.empty()) keys.push_back(kCertificatesPrefix + name);

@@ -26,7 +26,7 @@ struct TlsSettings {
   std::string email = {};
   std::string acme_ca = {};  // PEM, if the system's CAs do not verify that URL
   std::string key_id = {};   // of the secret key that encrypts what is ordered
-  Words trusted_proxies = {};
+  Strings trusted_proxies = {};
   bool proxy_protocol = false;  // they begin each connection with its header
 
   bool operator==(const TlsSettings&) const = default;
@@ -76,7 +76,7 @@ struct TlsRecords {
   int64_t RevisionOf(const std::string& key) const;
   int64_t LastRevision() const;
   // The keys of the settings and of the added certificates, without kTlsPrefix.
-  Words OperatorsRecords() const;
+  Strings OperatorsRecords() const;
   // An operator's certificate comes first, also a wildcard. Null if there is none.
   const Certificate* CertificateFor(const std::string& domain) const;
 };

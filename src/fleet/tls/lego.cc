@@ -53,8 +53,8 @@ class LegoRun {
     return WriteAtomically(KeyFile().replace_filename("account.json"), JsonText(account));
   }
 
-  absl::Status Run(const Words& command, Words flags, absl::Duration timeout) const {
-    Words words = {"env"};
+  absl::Status Run(const Strings& command, Strings flags, absl::Duration timeout) const {
+    Strings words = {"env"};
     if (!settings_.acme_ca.empty()) {
       absl::Status written = WriteAtomically(directory_ / "ca.pem", settings_.acme_ca);
       if (!written.ok()) return written;
@@ -96,7 +96,7 @@ class LegoRun {
 
 std::string LegoProblem(const std::string& log) {
   constexpr size_t kTimeWidth = sizeof("2026/01/01 00:00:00");
-  Words kept;
+  Strings kept;
   for (absl::string_view line : absl::StrSplit(log, '\n', absl::SkipWhitespace())) {
     if (Json entry = Json::parse(line.begin(), line.end(), nullptr, false); entry.is_object()) {
       std::string error;

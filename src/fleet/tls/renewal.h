@@ -32,8 +32,8 @@ class Schedule {
   explicit Schedule(std::string host) : host_(std::move(host)) {}
 
   struct Work {
-    Words domains;   // to order now, those with the fewest attempts first
-    Words removals;  // the keys of expired certificates and of orders that are not needed
+    Strings domains;   // to order now, those with the fewest attempts first
+    Strings removals;  // the keys of expired certificates and of orders that are not needed
   };
   Work Next(const TlsRecords& records, const NetworkJobs& jobs, absl::Time now,
             absl::Duration uptime);

@@ -18,7 +18,7 @@ namespace {
 
 std::optional<Snapshot> SnapshotOf(const Json& entry) {
   if (!entry.is_object()) return std::nullopt;
-  Words words;
+  Strings words;
   std::string host;
   Snapshot snapshot;
   FromJson(entry.value("tags", Json()), words);
@@ -50,7 +50,7 @@ std::optional<Snapshot> SnapshotOf(const Json& entry) {
 }  // namespace
 
 std::string NameOf(Snapshot::Kind kind) {
-  return Words{"draft", "files", "dump"}.at(static_cast<size_t>(kind));
+  return Strings{"draft", "files", "dump"}.at(static_cast<size_t>(kind));
 }
 
 std::string TagsOf(const Snapshot& snapshot) {

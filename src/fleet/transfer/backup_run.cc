@@ -84,7 +84,7 @@ class BackupRun {
     }
     if (status.ok() && !is_new_repository_) check_.Prepare(is_by_command);
     if (status.ok()) status = policy_.dump.empty() ? BackUpFiles() : BackUpDump();
-    Words made;
+    Strings made;
     for (const Snapshot& each : snapshots_) {
       if (each.number == number_ && each.kind != Snapshot::Kind::kDraft) made.push_back(each.id);
     }
@@ -300,7 +300,7 @@ class BackupRun {
   const OnProgress progress_;
   const Restic restic_;
   RepositoryCheck check_{context_, restic_};
-  Words names_;
+  Strings names_;
   std::unique_ptr<client::Session> lock_;
   Snapshots snapshots_;
   int64_t number_ = 1;

@@ -24,7 +24,7 @@ std::string Variable(const char* name) {
 bool HasKeysOfProfile(const std::string& file, const std::string& profile) {
   std::set<std::string> keys;
   bool is_in_profile = false;
-  for (std::string& line : text::Words(absl::StrSplit(ContentOf(file), '\n'))) {
+  for (std::string& line : text::Strings(absl::StrSplit(ContentOf(file), '\n'))) {
     std::erase_if(line, [](unsigned char c) { return absl::ascii_isspace(c); });
     if (line.starts_with('[')) is_in_profile = line == "[" + profile + "]";
     const size_t equals = line.find('=');
@@ -56,14 +56,14 @@ absl::Status BackupSettings::Check() const {
       "--backup-url: needs --backup-key-file; make one with `openssl rand -hex 32`");
 }
 
-absl::StatusOr<text::Words> BackupSettings::Environment() const {
+absl::StatusOr<text::Strings> BackupSettings::Environment() const {
   if (url.empty()) return absl::FailedPreconditionError("the agent lacks --backup-url");
   if (!IsInstalled("restic")) return absl::FailedPreconditionError("restic is not installed");
   if (const auto key = SecretKey::Read(key_file); !key.ok()) return key.status();
   const auto whole = [](const std::string& path) {
     return std::filesystem::absolute(path).string();
   };
-  text::Words variables = {"RESTIC_PASSWORD_FILE=" + whole(key_file)};
+  text::Strings variables = {"RESTIC_PASSWORD_FILE=" + whole(key_file)};
   const std::string path(absl::StripSuffix(url.substr(url.find("//") + 2), "/"));
   if (url.starts_with("file:")) {
     if (std::error_code ignored; !std::filesystem::is_directory(path, ignored)) {

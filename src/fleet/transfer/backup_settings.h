@@ -4,7 +4,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "src/base/text/words.h"
+#include "src/base/text/strings.h"
 #include "src/command/flags.h"
 
 namespace stele::fleet {
@@ -24,7 +24,7 @@ struct BackupSettings {
   // Only their form: a missing file must not keep the agent from running containers.
   absl::Status Check() const;
   // restic's environment, as NAME=VALUE. It has no secret. Fails if something is missing now.
-  absl::StatusOr<text::Words> Environment() const;
+  absl::StatusOr<text::Strings> Environment() const;
 };
 
 }  // namespace stele::fleet

@@ -94,7 +94,7 @@ void KeepBackingUp(const TransferContext& context) {
     std::map<std::string, std::vector<Volume>> by_job;
     std::map<std::string, absl::Time> due;  // with the time after this one
     for (const Volume& volume : FollowedVolumes(context)) {
-      if (!volume.backup || !IsInForce(volume) || !volume.filled) continue;
+      if (!volume.backup || !IsActive(volume) || !volume.filled) continue;
       by_job[volume.backup_job].push_back(volume);
       const absl::Time next = PlanBackup(context, volume);
       if (volume.backup_due <= absl::Now()) due[volume.backup_job] = next;

@@ -338,7 +338,7 @@ class Operation {
   const std::string& secret_;
   const std::string key_;
   const Transfer& transfer_;
-  const Words& volumes_;
+  const Strings& volumes_;
   const std::function<bool(const std::string&)>& write_;
   const OnProgress progress_ = std::bind_front(&Operation::Report, this);
   const OnBytes output_ = [this](std::string_view bytes) {

@@ -107,8 +107,8 @@ absl::Status RepositoryCheck::RemoveDamagedPacks(const std::string& report) cons
   return restic_.RepairPacks({ids.begin(), ids.end()}, directory_);
 }
 
-absl::Status RepositoryCheck::Prove(const Words& snapshots) {
-  for (const std::string& id : reads_back_ || found_damage_ ? snapshots : Words()) {
+absl::Status RepositoryCheck::Prove(const Strings& snapshots) {
+  for (const std::string& id : reads_back_ || found_damage_ ? snapshots : Strings()) {
     absl::Status read = restic_.ReadBack(id);
     if (read.ok()) continue;
     if (!absl::IsUnknown(read)) return read;

@@ -20,7 +20,7 @@ class RepositoryCheck {
   bool found_damage() const { return found_damage_; }
 
   // Fails if a snapshot cannot be read back. In a large repository without damage, it reads none.
-  absl::Status Prove(const Words& snapshots);
+  absl::Status Prove(const Strings& snapshots);
   // Empty if the repair and the upload have made the repository whole.
   std::string RemainingDamage() const;
 

@@ -25,26 +25,26 @@ bool LacksRepository(const absl::Status& status) {
 
 }  // namespace
 
-absl::StatusOr<std::string> Restic::Run(const Words& arguments, const OnBytes& on_output,
+absl::StatusOr<std::string> Restic::Run(const Strings& arguments, const OnBytes& on_output,
                                         const std::string& directory, int tolerated_code) const {
-  absl::StatusOr<Words> words = context_.backups.Environment();
+  absl::StatusOr<Strings> words = context_.backups.Environment();
   if (!words.ok()) return words.status();
   // If it outlived the agent, it would finish a snapshot of a volume that is in use again.
   words->insert(words->begin(), {"setpriv", "--pdeathsig=KILL", "env", "--chdir=" + directory,
                                  "RESTIC_PROGRESS_FPS=4"});
   words->insert(words->end(), {"restic", "--cache-dir=" + context_.state_directory + "/restic"});
-  const Words program = *words;
+  const Strings program = *words;
   words->insert(words->end(), arguments.begin(), arguments.end());
   absl::StatusOr<std::string> said = StreamProgram(*words, on_output, tolerated_code);
   if (!absl::StrContains(said.status().message(), "already locked")) return said;
   // This removes only the locks of processes that have ended.
-  Words unlock = program;
+  Strings unlock = program;
   unlock.emplace_back("unlock");
   StreamProgram(unlock, [&](std::string_view) { return on_output(""); }).IgnoreError();
   return StreamProgram(*words, on_output, tolerated_code);
 }
 
-absl::StatusOr<std::string> Restic::OutputOf(const Words& arguments,
+absl::StatusOr<std::string> Restic::OutputOf(const Strings& arguments,
                                              const std::string& step) const {
   const client::TimeLimit limit(arguments[0] == "forget" ? absl::Hours(6) : absl::Minutes(10));
   std::string output;
@@ -109,7 +109,7 @@ absl::Status Restic::BackUp(const std::filesystem::path& place, const std::strin
   if (!said.ok()) return said.status();
   // Files may vanish from a volume that is in use, but they must not be unreadable.
   const bool is_damaged = std::ranges::any_of(
-      Words{"input/output", "permission denied", R"("Err":5})", R"("Err":13})"},
+      Strings{"input/output", "permission denied", R"("Err":5})", R"("Err":13})"},
       [&said](const std::string& sign) { return absl::StrContains(*said, sign); });
   return is_damaged || snapshot.id.empty() ? absl::DataLossError("restic: " + *said)
                                            : absl::OkStatus();
@@ -139,7 +139,7 @@ absl::Status Restic::ReadDump(const std::string& id, const OnBytes& on_bytes) co
 
 absl::Status Restic::Forget(const Snapshots& snapshots) const {
   if (snapshots.empty()) return absl::OkStatus();
-  Words arguments = {"forget"};
+  Strings arguments = {"forget"};
   for (const Snapshot& snapshot : snapshots) arguments.push_back(snapshot.id);
   if (std::ranges::count(snapshots, Snapshot::Kind::kDraft, &Snapshot::kind) <
       std::ssize(snapshots)) {
@@ -148,7 +148,7 @@ absl::Status Restic::Forget(const Snapshots& snapshots) const {
   return OutputOf(arguments, "deleting old backups").status();
 }
 
-absl::Status Restic::RunLong(const Words& arguments, const std::string& step, std::string* output,
+absl::Status Restic::RunLong(const Strings& arguments, const std::string& step, std::string* output,
                              const std::string& directory) const {
   static constexpr size_t kKeptBytes = 64 << 10;
   const client::TimeLimit limit(absl::Hours(12));
@@ -178,7 +178,7 @@ absl::StatusOr<int64_t> Restic::StoredBytes() const {
 }
 
 absl::Status Restic::Check(const std::string& share) const {
-  Words arguments = {"check", "--quiet", "--no-lock"};
+  Strings arguments = {"check", "--quiet", "--no-lock"};
   if (!share.empty()) arguments.push_back("--read-data-subset=" + share);
   std::string output;
   const absl::Status status = RunLong(arguments, kCheckStep, &output);
@@ -191,14 +191,15 @@ bool Restic::RepairsPacks() const {
          ProgramVersion(0, 17);
 }
 
-absl::Status Restic::RepairPacks(const Words& ids, const std::string& directory) const {
-  Words arguments = {"repair", "packs"};
+absl::Status Restic::RepairPacks(const Strings& ids, const std::string& directory) const {
+  Strings arguments = {"repair", "packs"};
   arguments.insert(arguments.end(), ids.begin(), ids.end());
   return RunLong(arguments, kRepairStep, nullptr, directory);
 }
 
 absl::Status Restic::RebuildIndex() const {
-  return RunLong(RepairsPacks() ? Words{"repair", "index"} : Words{"rebuild-index"}, kRepairStep);
+  return RunLong(RepairsPacks() ? Strings{"repair", "index"} : Strings{"rebuild-index"},
+                 kRepairStep);
 }
 
 }  // namespace stele::fleet

@@ -40,16 +40,16 @@ class Restic {
   // Whether it has the command `repair packs`.
   bool RepairsPacks() const;
   // restic keeps a copy of each in `directory`.
-  absl::Status RepairPacks(const Words& ids, const std::string& directory) const;
+  absl::Status RepairPacks(const Strings& ids, const std::string& directory) const;
   // Makes the index list only what the repository has, so that a backup uploads the rest again.
   absl::Status RebuildIndex() const;
 
  private:
-  absl::StatusOr<std::string> Run(const Words& arguments, const OnBytes& on_output,
+  absl::StatusOr<std::string> Run(const Strings& arguments, const OnBytes& on_output,
                                   const std::string& directory = "/", int tolerated_code = 0) const;
-  absl::StatusOr<std::string> OutputOf(const Words& arguments, const std::string& step) const;
+  absl::StatusOr<std::string> OutputOf(const Strings& arguments, const std::string& step) const;
   // For work whose time depends on the size of the repository. `output` gets the end of the output.
-  absl::Status RunLong(const Words& arguments, const std::string& step,
+  absl::Status RunLong(const Strings& arguments, const std::string& step,
                        std::string* output = nullptr, const std::string& directory = "/") const;
 
   const TransferContext& context_;

@@ -17,7 +17,7 @@ namespace fs = std::filesystem;
 
 constexpr char kSingleFile[] = ".stele-file";
 
-text::Words TarCommand(text::Words words) {
+text::Strings TarCommand(text::Strings words) {
   words.insert(words.begin(), {"tar", "--numeric-owner", "--xattrs", "--xattrs-include=*",
                                "--xattrs-exclude=security.selinux"});
   return words;
@@ -31,7 +31,7 @@ bool IsCutOff(const fs::path& archive) {
   const std::string zeros = block;
   file.read(block.data(), std::ssize(block));
   const bool is_compressed =
-      std::ranges::any_of(text::Words{"\x1f\x8b", "BZh", "\xfd", "\x28\xb5"},
+      std::ranges::any_of(text::Strings{"\x1f\x8b", "BZh", "\xfd", "\x28\xb5"},
                           [&block](const std::string& magic) { return block.starts_with(magic); });
   if (block.substr(kMagicOffset, 5) != "ustar") return !is_compressed;
   return !file.seekg(-std::ssize(block), std::ios::end).read(block.data(), std::ssize(block)) ||
@@ -41,7 +41,7 @@ bool IsCutOff(const fs::path& archive) {
 }  // namespace
 
 absl::Status PackTar(const fs::path& place, bool may_change, const OnBytes& on_bytes) {
-  text::Words words = TarCommand({"--create", "--file=-", "--format=posix", "--sparse"});
+  text::Strings words = TarCommand({"--create", "--file=-", "--format=posix", "--sparse"});
   if (std::error_code ignored; fs::is_directory(place, ignored)) {
     words.insert(words.end(), {"--directory", place, "."});
   } else {

@@ -30,7 +30,7 @@ absl::Status TransferContext::AwaitAgent(const std::function<bool(Agent&)>& cond
   }
 }
 
-absl::Status TransferContext::CheckCurrent(const Words& volumes) const {
+absl::Status TransferContext::CheckCurrent(const Strings& volumes) const {
   for (const std::string& volume : volumes) {
     std::string doubt;
     WithAgent([&](Agent& own) { doubt = own.DoubtAbout(volume); });
@@ -39,7 +39,7 @@ absl::Status TransferContext::CheckCurrent(const Words& volumes) const {
   return absl::OkStatus();
 }
 
-absl::Status TransferContext::WhilePaused(const Words& volumes, const OnProgress& progress,
+absl::Status TransferContext::WhilePaused(const Strings& volumes, const OnProgress& progress,
                                           const std::function<absl::Status()>& work) const {
   if (auto alone = CheckNoOtherWriter(docker.api(), host, volumes); !alone.ok()) return alone;
   WithAgent([&](Agent& own) { own.PauseWriters(volumes); });

@@ -36,9 +36,9 @@ struct TransferContext {
                           const OnProgress& progress) const;
 
   // Fails unless the host has the current copy of each volume.
-  absl::Status CheckCurrent(const Words& volumes) const;
+  absl::Status CheckCurrent(const Strings& volumes) const;
   // Runs `work` while no container writes to the volumes. They start again in any case.
-  absl::Status WhilePaused(const Words& volumes, const OnProgress& progress,
+  absl::Status WhilePaused(const Strings& volumes, const OnProgress& progress,
                            const std::function<absl::Status()>& work) const;
   // Does nothing if the volume has no record.
   absl::Status EditRecord(const std::string& volume,

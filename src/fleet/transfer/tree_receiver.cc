@@ -87,7 +87,7 @@ bool TreeReceiver::EnterDirectory(const TreeMessage& message) {
   const bool exists = TypeOf(current(), name) == S_IFDIR ||
                       (Clear(name) && mkdirat(current(), name.c_str(), 0700) == 0);
   if (!exists || !Enter(name, O_RDONLY | O_DIRECTORY)) return false;
-  const absl::StatusOr<text::Words> present = NamesIn(current());
+  const absl::StatusOr<text::Strings> present = NamesIn(current());
   return present.ok() && std::ranges::all_of(*present, [&](const std::string& each) {
            return std::ranges::binary_search(message.words, each) || Clear(each);
          });
@@ -124,7 +124,7 @@ bool TreeReceiver::MakeSpecial(const TreeMessage& message) const {
 }
 
 bool TreeReceiver::MakeHardLink(const TreeMessage& message) const {
-  const text::Words& path = message.words;
+  const text::Strings& path = message.words;
   if (path.empty() || !std::ranges::all_of(path, IsEntryName)) return false;
   Descriptor parent(fcntl(open_.front().get(), F_DUPFD_CLOEXEC, 0));
   for (size_t i = 0; i + 1 < path.size(); ++i) {

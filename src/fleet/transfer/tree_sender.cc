@@ -89,7 +89,7 @@ absl::Status TreeSender::SendDirectory(int handle, const struct stat& about) {
   if (path_.size() > kMaxDepth) return absl::OutOfRangeError("directories are nested too deeply");
   const Descriptor directory(open(PathThrough(handle).c_str(), O_RDONLY | O_CLOEXEC));
   if (!directory) return SystemError("cannot read " + Where());
-  const absl::StatusOr<text::Words> names = NamesIn(handle);
+  const absl::StatusOr<text::Strings> names = NamesIn(handle);
   if (!names.ok()) return is_last_ ? names.status() : absl::OkStatus();
   absl::Status status = emit_({Kind::kDirectory, path_.back(), 0, *names});
   for (const std::string& name : *names) {

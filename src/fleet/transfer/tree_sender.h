@@ -45,10 +45,10 @@ class TreeSender {
   const Emit emit_;
   const OnRead on_read_;
   bool is_last_ = false;
-  text::Words path_;                        // of the present entry
+  text::Strings path_;                      // of the present entry
   std::map<std::string, SentFile> before_;  // by path
   std::map<std::string, SentFile> sent_;
-  std::map<std::pair<dev_t, ino_t>, text::Words> linked_;
+  std::map<std::pair<dev_t, ino_t>, text::Strings> linked_;
 };
 
 }  // namespace stele::fleet

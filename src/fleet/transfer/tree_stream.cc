@@ -84,8 +84,8 @@ std::string PathThrough(int descriptor, const std::string& name) {
   return absl::StrCat("/proc/self/fd/", descriptor, name.empty() ? "" : "/", name);
 }
 
-absl::StatusOr<text::Words> NamesIn(int directory) {
-  text::Words names;
+absl::StatusOr<text::Strings> NamesIn(int directory) {
+  text::Strings names;
   std::error_code error;
   for (std::filesystem::directory_iterator next(PathThrough(directory), error), end;
        !error && next != end; next.increment(error)) {
@@ -103,7 +103,7 @@ text::StringMap ExtendedAttributesOf(int descriptor) {
   const auto filled = [&buffer](ssize_t size) {
     return buffer.substr(0, static_cast<size_t>(std::max<ssize_t>(size, 0)));
   };
-  const text::Words names = absl::StrSplit(
+  const text::Strings names = absl::StrSplit(
       filled(flistxattr(descriptor, buffer.data(), buffer.size())), '\0', absl::SkipEmpty());
   for (const std::string& name : names) {
     const ssize_t size = fgetxattr(descriptor, name.c_str(), buffer.data(), buffer.size());

@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
-#include "src/base/text/words.h"
+#include "src/base/text/strings.h"
 
 namespace stele::fleet {
 
@@ -26,7 +26,7 @@ struct TreeMessage {
   Kind kind = Kind::kLeave;
   std::string name = {};
   int64_t number = 0;
-  text::Words words = {};
+  text::Strings words = {};
   int64_t mode = 0;
   int64_t uid = 0;
   int64_t gid = 0;
@@ -39,7 +39,7 @@ absl::StatusOr<TreeMessage> DecodeTreeMessage(std::string_view bytes);
 
 // A path for an open file, or for an entry of an open directory.
 std::string PathThrough(int descriptor, const std::string& name = "");
-absl::StatusOr<text::Words> NamesIn(int directory);
+absl::StatusOr<text::Strings> NamesIn(int directory);
 // Without SELinux labels, which belong to the host.
 text::StringMap ExtendedAttributesOf(int descriptor);
 

@@ -20,7 +20,7 @@ constexpr absl::Duration kBundleLimit = absl::Hours(2);
 
 // RAUC's error on one line, without its log messages and OpenSSL's error stack.
 std::string RaucError(const absl::Status& status) {
-  Words lines = absl::StrSplit(status.message(), '\n', absl::SkipWhitespace());
+  Strings lines = absl::StrSplit(status.message(), '\n', absl::SkipWhitespace());
   std::erase_if(lines, [](const std::string& line) {
     return line.starts_with("rauc-Message") || line.starts_with("(rauc:") ||
            absl::StrContains(line, ":../crypto/");

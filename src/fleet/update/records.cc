@@ -12,15 +12,15 @@
 
 namespace stele::fleet::update {
 
-Words NamesOf(Turn::State /*state*/) {
+Strings NamesOf(Turn::State /*state*/) {
   return {"waiting", "updating", "soaking", "done", "failed"};
 }
 
-Words NamesOf(Rollout::State /*state*/) {
+Strings NamesOf(Rollout::State /*state*/) {
   return {"running", "paused", "halted", "aborted", "done"};
 }
 
-Words NamesOf(Step /*step*/) {
+Strings NamesOf(Step /*step*/) {
   return {"idle",       "downloading", "installing", "locking",   "draining",
           "activating", "rebooting",   "checking",   "reverting", "falling-back",
           "releasing",  "done",        "failed",     "cancelled"};

@@ -135,7 +135,7 @@ absl::StatusOr<Facts> Updater::Observe() {
 std::string Updater::HealthProblem() {
   if (!is_agent_healthy_) return "the agent is not registered, or its engine does not answer";
   if (std::string problem = coordinator_.MemberProblem(); !problem.empty()) return problem;
-  const Words command = CommandWords(options_.settings.health_command);
+  const Strings command = CommandWords(options_.settings.health_command);
   if (command.empty()) return "";
   const absl::Status status = RunProgram(command, kCommandLimit).status();
   return status.ok() ? "" : absl::StrCat("the health command failed: ", status.message());

@@ -35,8 +35,8 @@ absl::StatusOr<stelepb::JoinResponse> AskJoinPort(const std::string& url,
   return response;
 }
 
-Survey GreetHosts(const std::vector<std::string>& addresses, const stelepb::Authorities& own) {
-  Survey survey;
+PeerReport GreetHosts(const std::vector<std::string>& addresses, const stelepb::Authorities& own) {
+  PeerReport report;
   for (const std::string& address : addresses) {
     const auto greeting = AskJoinPort(pki::ParseAddress(address)->JoinUrl(), "", {});
     if (greeting.ok()) {
@@ -46,10 +46,10 @@ Survey GreetHosts(const std::vector<std::string>& addresses, const stelepb::Auth
       return {is_same ? PeerAnswer::kOwnCluster : PeerAnswer::kOtherCluster,
               absl::StrCat(address, " is a member of cluster ", absl::Hex(theirs.cluster_id()))};
     }
-    survey.AddFailure(Prefix(address + " does not answer: ", greeting.status()));
+    report.AddFailure(Prefix(address + " does not answer: ", greeting.status()));
   }
-  if (survey.answer == PeerAnswer::kEmpty) survey.details = "the other hosts have no data";
-  return survey;
+  if (report.answer == PeerAnswer::kEmpty) report.details = "the other hosts have no data";
+  return report;
 }
 
 FrontOptions JoinFrontOptions(const std::string& listen_address, std::shared_ptr<StreamLayer> tls) {

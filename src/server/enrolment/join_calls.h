@@ -9,7 +9,7 @@
 #include "proto/cluster.pb.h"
 #include "src/server/api/method_rows.h"
 #include "src/server/front/front.h"
-#include "src/server/start/peer_survey.h"
+#include "src/server/start/peer_report.h"
 
 namespace stele::server {
 
@@ -19,7 +19,7 @@ absl::StatusOr<stelepb::JoinResponse> AskJoinPort(const std::string& url,
                                                   const stelepb::JoinRequest& request);
 
 // Greets each of the valid `addresses`. The answers are not authenticated.
-Survey GreetHosts(const std::vector<std::string>& addresses, const stelepb::Authorities& own);
+PeerReport GreetHosts(const std::vector<std::string>& addresses, const stelepb::Authorities& own);
 
 // The limits of a port to which anybody may connect.
 FrontOptions JoinFrontOptions(const std::string& listen_address, std::shared_ptr<StreamLayer> tls);

@@ -95,7 +95,7 @@ class AuthoritySearch {
                         .has_authorities = state_.has_authorities(),
                         .has_data = *has_data,
                         .has_data_beside = !beside.empty()};
-    Survey greetings = {PeerAnswer::kSilent};
+    PeerReport greetings = {PeerAnswer::kSilent};
     if (!facts.has_token && (facts.has_init || facts.has_authorities)) {
       greetings = GreetHosts(others_, is_restored_ ? stelepb::Authorities() : state_.authorities());
     }
@@ -121,7 +121,7 @@ class AuthoritySearch {
     return absl::FailedPreconditionError(Explain(plan.obstacle, greetings.details, options_));
   }
 
-  absl::Status Wait(bool has_data, const Survey& greetings) {
+  absl::Status Wait(bool has_data, const PeerReport& greetings) {
     // Two hosts that each list themselves first must not take each other for empty.
     if (!is_first_ && !has_data && empty_port_ == nullptr) {
       empty_port_ = std::make_unique<EmptyHostPort>();

@@ -20,10 +20,10 @@ bool IsAuthDecided(const storage::ReadView& view) {
 }
 
 // Those that a restored backup has brought along do not count.
-bool HasOtherAuthorities(const storage::ReadView& view, const Protection::Surroundings& around) {
+bool HasOtherAuthorities(const storage::ReadView& view, const Protection::Dependencies& deps) {
   const auto known = pki::Registry::Of(view.Settings(pki::kAuthoritiesSetting)).authorities;
-  return known.cluster_id() == around.replica.facts->cluster_id() &&
-         KeysOf(around.pki->state(), known.current()) == nullptr;
+  return known.cluster_id() == deps.replica.facts->cluster_id() &&
+         KeysOf(deps.pki->state(), known.current()) == nullptr;
 }
 
 }  // namespace
@@ -35,31 +35,31 @@ bool LacksProtection(const storage::ReadView& view, bool manages_certificates) {
 
 // They get the cluster's ID when they are published, which is after Prepare.
 bool Protection::HasNewAuthorities() const {
-  return around_.pki != nullptr && around_.pki->state().authorities().cluster_id() == 0;
+  return deps_.pki != nullptr && deps_.pki->state().authorities().cluster_id() == 0;
 }
 
 absl::Status Protection::CheckNewAuthorities() const {
   if (!HasNewAuthorities()) return absl::OkStatus();
-  const Reader::View view = around_.replica.reader->Serializable();
+  const Reader::View view = deps_.replica.reader->Serializable();
   absl::Status status;
-  if (IsAdopting(around_.pki->state()) && !storage::IsFinalized(*view)) {
+  if (IsAdopting(deps_.pki->state()) && !storage::IsFinalized(*view)) {
     status = NotFinalizedError("--adopt");
-  } else if (view->Members().size() > 1 && HasOtherAuthorities(*view, around_)) {
+  } else if (view->Members().size() > 1 && HasOtherAuthorities(*view, deps_)) {
     status = absl::FailedPreconditionError(
         "--init: the cluster has CAs already; replace the flag with --join and a token from "
         "`stele member invite`");
   }
   // Nothing depends on these CAs, and the next start must not take them for the cluster's.
-  if (!status.ok()) std::remove((around_.pki->directory() + "/state").c_str());
+  if (!status.ok()) std::remove((deps_.pki->directory() + "/state").c_str());
   return status;
 }
 
 absl::Status Protection::Prepare() const {
-  const BlockingReplica& replica = around_.replica;
+  const BlockingReplica& replica = deps_.replica;
   const Reader::View view = replica.reader->Serializable();
-  absl::Status status = around_.pki == nullptr ? LeaveAdoption(replica) : absl::OkStatus();
+  absl::Status status = deps_.pki == nullptr ? LeaveAdoption(replica) : absl::OkStatus();
   if (HasNewAuthorities()) {
-    const bool has_others = HasOtherAuthorities(*view, around_);
+    const bool has_others = HasOtherAuthorities(*view, deps_);
     if (has_others && view->Members().size() > 1) return absl::AbortedError("it has CAs already");
     // The only member has lost its pki directory.
     if (has_others) status = replica.Remove(pki::kAuthoritiesSetting);
@@ -72,11 +72,11 @@ absl::Status Protection::Prepare() const {
 }
 
 absl::Status Protection::PrepareAuth(const storage::ReadView& view) const {
-  const BlockingReplica& replica = around_.replica;
+  const BlockingReplica& replica = deps_.replica;
   const std::string mark = pki::MemberSetting(pki::kRanOpenPrefix, replica.facts->member_id());
   const bool ran_open = FindSetting(view, mark).has_value();
-  const bool has_password = !around_.root_password_hash.empty();
-  if (around_.pki == nullptr && !has_password) {
+  const bool has_password = !deps_.root_password_hash.empty();
+  if (deps_.pki == nullptr && !has_password) {
     // If the flag returns, it is newer than the decision to turn authentication off. A member
     // that cannot write must still start.
     if (!view.auth().enabled() && IsAuthDecided(view) && !ran_open) {
@@ -85,53 +85,53 @@ absl::Status Protection::PrepareAuth(const storage::ReadView& view) const {
     return absl::OkStatus();
   }
   // During an adoption, members without the CAs still serve the former clients.
-  const bool is_postponed = !has_password && IsAdopting(around_.pki->state());
+  const bool is_postponed = !has_password && IsAdopting(deps_.pki->state());
   const bool has_copied_pki =
-      around_.pki != nullptr && !around_.origin.keeps_force_flag &&
-      around_.pki->state().authorities().cluster_id() != replica.facts->cluster_id();
-  const bool is_newly_asked = HasNewAuthorities() || around_.origin.IsNewlyRestored() || ran_open ||
+      deps_.pki != nullptr && !deps_.origin.keeps_force_flag &&
+      deps_.pki->state().authorities().cluster_id() != replica.facts->cluster_id();
+  const bool is_newly_asked = HasNewAuthorities() || deps_.origin.IsNewlyRestored() || ran_open ||
                               ((has_password || has_copied_pki) && !IsAuthDecided(view));
   absl::Status status;
-  if (is_newly_asked && !is_postponed) status = EnableAuth(replica, around_.root_password_hash);
+  if (is_newly_asked && !is_postponed) status = EnableAuth(replica, deps_.root_password_hash);
   return status.ok() && ran_open ? replica.Remove(mark) : status;
 }
 
 absl::Status Protection::FollowAdoption() const {
-  if (around_.pki == nullptr || !IsAdopting(around_.pki->state())) return absl::OkStatus();
-  const absl::StatusOr<bool> is_finished = AdvanceAdoption(around_.replica);
+  if (deps_.pki == nullptr || !IsAdopting(deps_.pki->state())) return absl::OkStatus();
+  const absl::StatusOr<bool> is_finished = AdvanceAdoption(deps_.replica);
   if (!is_finished.value_or(false)) return is_finished.status();
-  around_.close_former_transport();
+  deps_.close_former_transport();
   spdlog::info("all members have adopted managed TLS: this one now accepts nothing else");
-  return around_.pki->Update([](stelepb::Enrolment* state) { state->set_has_adopted(true); });
+  return deps_.pki->Update([](stelepb::Enrolment* state) { state->set_has_adopted(true); });
 }
 
 void Protection::Watch() {
-  Warn(*around_.replica.reader->Serializable());
-  if (around_.pki == nullptr) return;
-  watch_ = std::make_unique<RepeatingTask>(around_.replica.host,
-                                           "cannot follow the cluster's protection",
-                                           absl::Milliseconds(500), [this] { return RunOnce(); });
+  Warn(*deps_.replica.reader->Serializable());
+  if (deps_.pki == nullptr) return;
+  watch_ =
+      std::make_unique<RepeatingTask>(deps_.replica.host, "cannot follow the cluster's protection",
+                                      absl::Milliseconds(500), [this] { return RunOnce(); });
 }
 
 absl::Status Protection::RunOnce() {
   absl::Status status = FollowAdoption();
-  const Reader::View view = around_.replica.reader->Serializable();
+  const Reader::View view = deps_.replica.reader->Serializable();
   if (MonotonicNow() >= next_warning_ && LacksProtection(*view, true)) Warn(*view);
   // An operator has enabled it, so disabling it later is a decision too. A follower's users are its
   // source's.
   if (view->auth().enabled() && !IsAuthDecided(*view) &&
       storage::ServesAlone(view->follow().plan())) {
-    status.Update(around_.replica.Put(pki::kAuthInitializedSetting, ""));
+    status.Update(deps_.replica.Put(pki::kAuthInitializedSetting, ""));
   }
-  if (!around_.pki->state().belongs_with_others() && view->Members().size() > 1) {
-    status.Update(around_.pki->Update([](auto* state) { state->set_belongs_with_others(true); }));
+  if (!deps_.pki->state().belongs_with_others() && view->Members().size() > 1) {
+    status.Update(deps_.pki->Update([](auto* state) { state->set_belongs_with_others(true); }));
   }
   return status;
 }
 
 void Protection::Warn(const storage::ReadView& view) {
   next_warning_ = MonotonicNow() + absl::Hours(1);
-  const bool is_managed = around_.pki != nullptr;
+  const bool is_managed = deps_.pki != nullptr;
   if (IsAdoptionUnfinished(view)) {
     spdlog::warn(
         "the cluster is not protected by managed TLS until all members have been restarted with "
@@ -145,7 +145,7 @@ void Protection::Warn(const storage::ReadView& view) {
         "authentication is off although the cluster was started with --init, so every client "
         "certificate can do anything; run `stele cluster auth on`, or `stele cluster auth off` to "
         "confirm it");
-  } else if (!view.auth().enabled() && (is_managed || !around_.root_password_hash.empty())) {
+  } else if (!view.auth().enabled() && (is_managed || !deps_.root_password_hash.empty())) {
     spdlog::info("authentication stays off, because an operator has turned it off");
   }
 }

@@ -21,7 +21,7 @@ bool LacksProtection(const storage::ReadView& view, bool manages_certificates);
 // Call the methods in this order, once the member has caught up.
 class Protection {
  public:
-  struct Surroundings {
+  struct Dependencies {
     BlockingReplica replica;
     MemberPki* pki;                  // null unless the member manages its certificates
     std::string root_password_hash;  // empty without --initial-root-password-file
@@ -29,7 +29,7 @@ class Protection {
     std::function<void()> close_former_transport;
   };
 
-  explicit Protection(Surroundings around) : around_(std::move(around)) {}
+  explicit Protection(Dependencies deps) : deps_(std::move(deps)) {}
 
   // Fails if the cluster cannot use the CAs that --init has just made. The start must then end.
   absl::Status CheckNewAuthorities() const;
@@ -45,7 +45,7 @@ class Protection {
   absl::Status RunOnce();
   void Warn(const storage::ReadView& view);
 
-  const Surroundings around_;
+  const Dependencies deps_;
   absl::Time next_warning_ = absl::InfinitePast();  // monotonic
   std::unique_ptr<RepeatingTask> watch_;
 };

@@ -18,7 +18,7 @@
 namespace stele::server {
 namespace {
 
-using Words = std::vector<std::string>;
+using Strings = std::vector<std::string>;
 
 // cgroup v1 reports "no limit" as a number near 2^63.
 constexpr std::uint64_t kUnlimited = std::uint64_t{1} << 62U;
@@ -28,22 +28,22 @@ struct Controller {
   std::uint64_t (*limit_in)(const std::filesystem::path& directory, bool is_v2);
 };
 
-Words LinesOf(const std::filesystem::path& path) {
-  Words lines;
+Strings LinesOf(const std::filesystem::path& path) {
+  Strings lines;
   std::ifstream file(path);
   for (std::string line; std::getline(file, line);) lines.push_back(line);
   return lines;
 }
 
 bool Lists(const std::string& names, const Controller& controller) {
-  return absl::c_linear_search(Words(absl::StrSplit(names, ',')), controller.name);
+  return absl::c_linear_search(Strings(absl::StrSplit(names, ',')), controller.name);
 }
 
 // The cgroup of this process in the v2 hierarchy, or in the v1 hierarchy of the controller.
 std::optional<std::filesystem::path> OwnCgroup(const std::string& root,
                                                const Controller& controller, bool is_v2) {
   for (const std::string& line : LinesOf(root + "/proc/self/cgroup")) {
-    const Words fields = absl::StrSplit(line, absl::MaxSplits(':', 2));  // id, controllers, path
+    const Strings fields = absl::StrSplit(line, absl::MaxSplits(':', 2));  // id, controllers, path
     if (fields.size() != 3) continue;
     if (is_v2 ? fields[1].empty() : Lists(fields[1], controller)) return fields[2];
   }
@@ -58,8 +58,8 @@ std::string Unescaped(const std::string& path) {
 std::uint64_t MemoryIn(const std::filesystem::path& directory, bool is_v2) {
   // Above memory.high the kernel throttles the process. Version 1 reports the limits of ancestors
   // that a container cannot see in memory.stat.
-  const Words files =
-      is_v2 ? Words{"memory.max", "memory.high"} : Words{"memory.limit_in_bytes", "memory.stat"};
+  const Strings files = is_v2 ? Strings{"memory.max", "memory.high"}
+                              : Strings{"memory.limit_in_bytes", "memory.stat"};
   std::uint64_t limit = kUnlimited;
   for (const std::string& file : files) {
     for (const std::string& line : LinesOf(directory / file)) {
@@ -74,11 +74,11 @@ std::uint64_t MemoryIn(const std::filesystem::path& directory, bool is_v2) {
 
 // Without a quota, version 2 says "max" and version 1 says -1.
 std::uint64_t CoresIn(const std::filesystem::path& directory, bool is_v2) {
-  Words numbers;
+  Strings numbers;
   for (const std::string& file :
-       is_v2 ? Words{"cpu.max"} : Words{"cpu.cfs_quota_us", "cpu.cfs_period_us"}) {
+       is_v2 ? Strings{"cpu.max"} : Strings{"cpu.cfs_quota_us", "cpu.cfs_period_us"}) {
     for (const std::string& line : LinesOf(directory / file)) {
-      absl::c_move(Words(absl::StrSplit(line, ' ')), std::back_inserter(numbers));
+      absl::c_move(Strings(absl::StrSplit(line, ' ')), std::back_inserter(numbers));
     }
   }
   std::uint64_t quota = 0;
@@ -91,7 +91,7 @@ std::uint64_t CoresIn(const std::filesystem::path& directory, bool is_v2) {
 // `line` of mountinfo: id, parent, device, root, mount point, ..., "-", type, source, options.
 std::uint64_t LimitInMount(const std::string& root, const Controller& controller,
                            const std::string& line) {
-  const Words fields = absl::StrSplit(line, ' ');
+  const Strings fields = absl::StrSplit(line, ' ');
   const auto separator = absl::c_find(fields, "-");
   if (separator - fields.begin() < 5 || fields.end() - separator < 4) return kUnlimited;
   const bool is_v2 = separator[1] == "cgroup2";

@@ -79,23 +79,23 @@ std::vector<std::string> ProblemsOf(const stelepb::FollowPlan& plan, std::int64_
 
 }  // namespace
 
-Follower::Follower(const Surroundings& around)
-    : after_(around.after),
-      check_interval_(around.check_interval),
-      has_root_password_(around.has_root_password),
-      hand_over_(around.hand_over),
-      set_source_lost_(around.set_source_lost),
-      set_in_doubt_(around.set_in_doubt),
-      waits_(around.replica.host, around.replica.reader),
-      board_(around.replica.host, around.confirmed_ms),
-      gate_(around.source, around.replica.reader, around.replica.host, around.is_read_only),
-      member_{around.replica,    &gate_,        &waits_,      &board_, around.is_leader,
-              around.free_bytes, &is_stopping_, &users_check_},
-      access_(&member_, around.is_open),
-      forwarder_({around.replica.host, around.replica.proposer, around.replica.reader,
-                  around.leases, &gate_, &waits_, around.after, around.request_timeout,
-                  around.replica.facts, &fallback_, &board_, &users_check_}),
-      switchover_(&member_, &clients_, around.quota_bytes) {
+Follower::Follower(const Dependencies& deps)
+    : after_(deps.after),
+      check_interval_(deps.check_interval),
+      has_root_password_(deps.has_root_password),
+      hand_over_(deps.hand_over),
+      set_source_lost_(deps.set_source_lost),
+      set_in_doubt_(deps.set_in_doubt),
+      waits_(deps.replica.host, deps.replica.reader),
+      board_(deps.replica.host, deps.confirmed_ms),
+      gate_(deps.source, deps.replica.reader, deps.replica.host, deps.is_read_only),
+      member_{deps.replica,   &gate_,          &waits_,       &board_,
+              deps.is_leader, deps.free_bytes, &is_stopping_, &users_check_},
+      access_(&member_, deps.is_open),
+      forwarder_({deps.replica.host, deps.replica.proposer, deps.replica.reader, deps.leases,
+                  &gate_, &waits_, deps.after, deps.request_timeout, deps.replica.facts, &fallback_,
+                  &board_, &users_check_}),
+      switchover_(&member_, &clients_, deps.quota_bytes) {
   OnPlanChanged();
 }
 

@@ -26,7 +26,7 @@ namespace stele::server {
 class Follower {
  public:
   // All outlive this object.
-  struct Surroundings {
+  struct Dependencies {
     BlockingReplica replica;
     LeaseClock* leases;
     Source* source;
@@ -47,7 +47,7 @@ class Follower {
     bool is_open;  // see AccessGuard
   };
 
-  explicit Follower(const Surroundings& around);
+  explicit Follower(const Dependencies& deps);
   ~Follower() { is_stopping_ = true; }
   Follower(const Follower&) = delete;
   Follower& operator=(const Follower&) = delete;

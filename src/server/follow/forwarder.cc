@@ -43,13 +43,13 @@ bool MayForward(const stelepb::FollowState& state) {
 class Forwarder::RoutedRequest : public std::enable_shared_from_this<RoutedRequest> {
  public:
   explicit RoutedRequest(Forwarder* forwarder)
-      : forwarder_(*forwarder), around_(forwarder->around_), began_(around_.clock->Now()) {}
+      : forwarder_(*forwarder), deps_(forwarder->deps_), began_(deps_.clock->Now()) {}
   virtual ~RoutedRequest() = default;
   RoutedRequest(const RoutedRequest&) = delete;
   RoutedRequest& operator=(const RoutedRequest&) = delete;
 
   void Route() {
-    around_.reader->Linearizable(
+    deps_.reader->Linearizable(
         [self = shared_from_this()](const absl::StatusOr<View>& view) { self->OnView(view); });
   }
 
@@ -62,20 +62,20 @@ class Forwarder::RoutedRequest : public std::enable_shared_from_this<RoutedReque
   std::shared_ptr<Self> Shared(Self* self) {
     return {shared_from_this(), self};
   }
-  absl::Duration Elapsed() const { return around_.clock->Now() - began_; }
-  absl::Duration TimeLeft() const { return around_.request_timeout - Elapsed(); }
+  absl::Duration Elapsed() const { return deps_.clock->Now() - began_; }
+  absl::Duration TimeLeft() const { return deps_.request_timeout - Elapsed(); }
 
   void Retry() {
     const absl::Duration pause = retries_.Next();
     if (TimeLeft() <= pause) return Fail(storage::NotServingError());
-    around_.after(pause, [self = shared_from_this()] { self->Route(); });
+    deps_.after(pause, [self = shared_from_this()] { self->Route(); });
   }
 
   void OnSourceError(const absl::Status& status, bool may_repeat) {
     const bool is_lost = absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
                          absl::IsCancelled(status);
     if (IsUnreachable(status)) {
-      const bool has_switched = around_.reader->Serializable()->follow().version() != version_;
+      const bool has_switched = deps_.reader->Serializable()->follow().version() != version_;
       return has_switched ? Retry() : Fail(storage::NotServingError());
     }
     if (IsPassingRefusal(status) || (is_lost && may_repeat)) return Retry();
@@ -91,8 +91,8 @@ class Forwarder::RoutedRequest : public std::enable_shared_from_this<RoutedReque
              !plan.halt().empty();
     };
     if (revision < revision_) return Fail(TimeoutError());  // the source has been restored
-    around_.waits->Await(
-        is_decided, began_ + around_.request_timeout,
+    deps_.waits->Await(
+        is_decided, began_ + deps_.request_timeout,
         [self = shared_from_this(), revision, then = std::move(then)](absl::StatusOr<View> view) {
           if (!view.ok()) return self->Fail(view.status());
           const stelepb::FollowPlan& plan = (*view)->follow().plan();
@@ -106,16 +106,16 @@ class Forwarder::RoutedRequest : public std::enable_shared_from_this<RoutedReque
   virtual void OnNotCopied() { Retry(); }
 
   Forwarder& forwarder_;
-  const Surroundings& around_;
+  const Dependencies& deps_;
 
  private:
   void OnView(const absl::StatusOr<View>& view) {
     if (!view.ok()) return Fail(view.status());
     const stelepb::FollowState& state = (*view)->follow();
     if (HoldsRequests(state.plan())) {
-      return around_.waits->Await(
+      return deps_.waits->Await(
           [](const storage::ReadView& later) { return !HoldsRequests(later.follow().plan()); },
-          began_ + around_.request_timeout,
+          began_ + deps_.request_timeout,
           [self = shared_from_this()](const absl::StatusOr<View>& later) {
             later.ok() ? self->OnView(later) : self->Fail(storage::NotServingError());
           });
@@ -124,7 +124,7 @@ class Forwarder::RoutedRequest : public std::enable_shared_from_this<RoutedReque
     promotions_ = state.plan().promotions();
     revision_ = (*view)->current_revision();
     if (forwarder_.ServesHere(**view)) return RunHere(*view);
-    const bool has_source = around_.facts->service().outage != Outage::kNoSource;
+    const bool has_source = deps_.facts->service().outage != Outage::kNoSource;
     if (storage::ServesAlone(state.plan()) && has_source) return Retry();
     MayForward(state) && has_source ? RunAtSource(*view) : Fail(storage::NotServingError());
   }
@@ -148,12 +148,12 @@ class Forwarder::Write final : public RoutedRequest {
   void ProposeHere() {
     stelepb::Command command = command_;
     // What the source has applied must be applied here too, whether or not the client waits.
-    around_.proposer->ProposeIf(is_at_source_ ? Conditions() : Conditions(conditions_), &command,
-                                [self = Shared(this)](storage::CommandResult result) {
-                                  result.status == storage::NotServingError()
-                                      ? self->Retry()
-                                      : self->done_(std::move(result));
-                                });
+    deps_.proposer->ProposeIf(is_at_source_ ? Conditions() : Conditions(conditions_), &command,
+                              [self = Shared(this)](storage::CommandResult result) {
+                                result.status == storage::NotServingError()
+                                    ? self->Retry()
+                                    : self->done_(std::move(result));
+                              });
   }
 
  private:
@@ -172,26 +172,26 @@ class Forwarder::Write final : public RoutedRequest {
         command_.compact().revision() > view->current_revision()) {
       return ProposeHere();
     }
-    around_.source->Call(BarrierCall(kRepeatableTimeout),
-                         [self = Shared(this)](const absl::StatusOr<std::string>& bytes) {
-                           const auto source = Parsed<etcdserverpb::TxnResponse>(bytes);
-                           const bool waits = source.ok() ? source->header().revision() <
-                                                                self->command_.compact().revision()
-                                                          : !IsUnreachable(source.status());
-                           if (!waits) return self->ProposeHere();
-                           self->around_.after(kCompactionPause, [self] { self->Route(); });
-                         });
+    deps_.source->Call(BarrierCall(kRepeatableTimeout),
+                       [self = Shared(this)](const absl::StatusOr<std::string>& bytes) {
+                         const auto source = Parsed<etcdserverpb::TxnResponse>(bytes);
+                         const bool waits = source.ok() ? source->header().revision() <
+                                                              self->command_.compact().revision()
+                                                        : !IsUnreachable(source.status());
+                         if (!waits) return self->ProposeHere();
+                         self->deps_.after(kCompactionPause, [self] { self->Route(); });
+                       });
   }
 
   void RunAtSource(const View& view) override {
     if (is_at_source_) return CopyRest();
-    const bool is_needed = around_.users->IsNeeded(*view) || command_.has_auth();
+    const bool is_needed = deps_.users->IsNeeded(*view) || command_.has_auth();
     if (!is_needed || !MayForward(view->follow())) return Send(view);
     // The source sees only this member's user, and may have ended the caller's access.
-    around_.users->Confirm([self = Shared(this)](const absl::Status& status) {
+    deps_.users->Confirm([self = Shared(this)](const absl::Status& status) {
       if (status == storage::FollowStateChangedError()) return self->Retry();
       if (!status.ok()) return self->OnSourceError(status, /*may_repeat=*/true);
-      const View confirmed = self->around_.reader->Serializable();
+      const View confirmed = self->deps_.reader->Serializable();
       if (!MayForward(confirmed->follow())) return self->Retry();
       self->MayHaveLostToken(*confirmed) ? self->Fail(storage::AuthOldRevisionError())
                                          : self->Send(confirmed);
@@ -215,11 +215,11 @@ class Forwarder::Write final : public RoutedRequest {
     std::optional<SourceCall> call = CallOfCommand(command_, TimeLeft());
     if (!call || TimeLeft() <= kRetryPause) return Fail(storage::NotServingError());
     const bool is_promoted = storage::ServesAlone(view->follow().plan());
-    around_.source->Call(*std::move(call),
-                         [self = Shared(this), is_promoted](absl::StatusOr<std::string> bytes) {
-                           if (!bytes.ok()) return self->OnSourceError(bytes.status(), false);
-                           self->OnResponse(*bytes, is_promoted);
-                         });
+    deps_.source->Call(*std::move(call),
+                       [self = Shared(this), is_promoted](absl::StatusOr<std::string> bytes) {
+                         if (!bytes.ok()) return self->OnSourceError(bytes.status(), false);
+                         self->OnResponse(*bytes, is_promoted);
+                       });
   }
 
   void OnResponse(const std::string& bytes, bool is_promoted) {
@@ -241,8 +241,8 @@ class Forwarder::Write final : public RoutedRequest {
   void CopyRest() {
     std::optional<stelepb::Command> rest = CopiedPartOf(command_, result_);
     if (!rest) return done_(std::move(result_));
-    around_.proposer->Propose(&*rest, [self = Shared(this), is_lease = rest->has_follow()](
-                                          const storage::CommandResult& result) {
+    deps_.proposer->Propose(&*rest, [self = Shared(this), is_lease = rest->has_follow()](
+                                        const storage::CommandResult& result) {
       // A promotion in between has taken the leases from the source, but not the rest.
       if (result.status == storage::FollowStateChangedError() && !is_lease) return self->Retry();
       if (absl::IsUnavailable(result.status)) return self->Fail(result.status);
@@ -252,7 +252,7 @@ class Forwarder::Write final : public RoutedRequest {
 
   const Conditions conditions_;
   const stelepb::Command command_;
-  const std::uint64_t auth_revision_ = around_.reader->Serializable()->auth().revision();
+  const std::uint64_t auth_revision_ = deps_.reader->Serializable()->auth().revision();
   Proposer::Done done_;
   bool is_at_source_ = false;  // it has been applied there
   storage::CommandResult result_;
@@ -268,13 +268,13 @@ class Forwarder::Read final : public RoutedRequest {
   void RunHere(const View& view) override { done_(view); }
   void RunAtSource(const View& view) override {
     if (Planted(Mutation::kReadsWithoutSource)) return done_(view);
-    around_.source->Call(BarrierCall(kRepeatableTimeout),
-                         [self = Shared(this)](const absl::StatusOr<std::string>& bytes) {
-                           const auto source = Parsed<etcdserverpb::TxnResponse>(bytes);
-                           if (!source.ok()) return self->OnSourceError(source.status(), true);
-                           self->AwaitCopied(source->header().revision(),
-                                             [self](const View& current) { self->done_(current); });
-                         });
+    deps_.source->Call(BarrierCall(kRepeatableTimeout),
+                       [self = Shared(this)](const absl::StatusOr<std::string>& bytes) {
+                         const auto source = Parsed<etcdserverpb::TxnResponse>(bytes);
+                         if (!source.ok()) return self->OnSourceError(source.status(), true);
+                         self->AwaitCopied(source->header().revision(),
+                                           [self](const View& current) { self->done_(current); });
+                       });
   }
 
   Reader::Done done_;
@@ -286,7 +286,7 @@ class Forwarder::LeaseQuestion final : public RoutedRequest {
       : RoutedRequest(forwarder), lease_id_(lease_id), renews_(renews), done_(std::move(done)) {}
 
   void AskHere() {
-    around_.leases->Ask(
+    deps_.leases->Ask(
         lease_id_, renews_, [self = Shared(this)](absl::StatusOr<LeaseAnswer> answer) {
           answer.status() == storage::NotServingError() ? self->Retry()
                                                         : self->done_(std::move(answer));
@@ -299,10 +299,10 @@ class Forwarder::LeaseQuestion final : public RoutedRequest {
   void RunAtSource(const View& /*view*/) override {
     SourceCall call = (renews_ ? RenewalCall : TimeToLiveCall)(lease_id_, kRepeatableTimeout);
     call.is_for_client = true;
-    around_.source->Call(std::move(call),
-                         [self = Shared(this)](const absl::StatusOr<std::string>& bytes) {
-                           self->OnResponse(bytes);
-                         });
+    deps_.source->Call(std::move(call),
+                       [self = Shared(this)](const absl::StatusOr<std::string>& bytes) {
+                         self->OnResponse(bytes);
+                       });
   }
 
   // The response to a renewal has the first fields of the other one.
@@ -320,7 +320,7 @@ class Forwarder::LeaseQuestion final : public RoutedRequest {
   LeaseClock::Done done_;
 };
 
-Forwarder::Forwarder(Surroundings around) : around_(std::move(around)) {}
+Forwarder::Forwarder(Dependencies deps) : deps_(std::move(deps)) {}
 
 void Forwarder::OnPlan(const stelepb::FollowPlan& plan) {
   is_plain_ = storage::ServesAlone(plan) && !plan.keeps_source();
@@ -328,7 +328,7 @@ void Forwarder::OnPlan(const stelepb::FollowPlan& plan) {
 
 bool Forwarder::ServesHere(const storage::ReadView& view) const {
   const stelepb::FollowPlan& plan = view.follow().plan();
-  return storage::ServesAlone(plan) && (!ShipsToSource(plan) || !around_.fallback->IsInDoubt() ||
+  return storage::ServesAlone(plan) && (!ShipsToSource(plan) || !deps_.fallback->IsInDoubt() ||
                                         Planted(Mutation::kServesUnverified));
 }
 
@@ -344,7 +344,7 @@ stelepb::FollowCommand::Forwarded Forwarder::TakeForwarded() {
 
 void Forwarder::ProposeIf(Conditions&& conditions, stelepb::Command* command, Proposer::Done done) {
   if (is_plain_ || !(storage::ChangesData(*command) || storage::ChangesUsers(*command))) {
-    return around_.proposer->ProposeIf(std::move(conditions), command, std::move(done));
+    return deps_.proposer->ProposeIf(std::move(conditions), command, std::move(done));
   }
   const auto write =
       std::make_shared<Write>(this, std::move(conditions), *command, std::move(done));
@@ -356,14 +356,14 @@ void Forwarder::ProposeIf(Conditions&& conditions, stelepb::Command* command, Pr
 
 void Forwarder::Linearizable(Reader::Done done) {
   if (!is_plain_) return std::make_shared<Read>(this, std::move(done))->Route();
-  around_.reader->Linearizable([this, done = std::move(done)](absl::StatusOr<View> view) mutable {
+  deps_.reader->Linearizable([this, done = std::move(done)](absl::StatusOr<View> view) mutable {
     if (!view.ok() || ServesHere(**view)) return done(std::move(view));
     std::make_shared<Read>(this, std::move(done))->Route();
   });
 }
 
 Reader::View Forwarder::LinearizableNow() {
-  View view = around_.reader->LinearizableNow();
+  View view = deps_.reader->LinearizableNow();
   return view != nullptr && ServesHere(*view) ? view : nullptr;
 }
 
@@ -378,23 +378,23 @@ void Forwarder::ConfirmLogin(const std::string& user, const std::string& passwor
   etcdserverpb::AuthenticateRequest request;
   request.set_name(user);
   request.set_password(password);
-  around_.source->Call({kLoginPath, request.SerializeAsString(), kRepeatableTimeout},
-                       [done, wrong, by_copy](const absl::StatusOr<std::string>& response) {
-                         const absl::Status& status = response.status();
-                         if (status.ok()) return done(status);
-                         if (status.message() == storage::AuthNotEnabledError().message()) {
-                           return done(by_copy);
-                         }
-                         // The token would also work at the members that reach the source.
-                         const bool is_answer =
-                             !IsUnreachable(status) && !absl::IsUnavailable(status) &&
-                             !absl::IsDeadlineExceeded(status) && !absl::IsCancelled(status);
-                         done(is_answer ? wrong : storage::NotServingError());
-                       });
+  deps_.source->Call({kLoginPath, request.SerializeAsString(), kRepeatableTimeout},
+                     [done, wrong, by_copy](const absl::StatusOr<std::string>& response) {
+                       const absl::Status& status = response.status();
+                       if (status.ok()) return done(status);
+                       if (status.message() == storage::AuthNotEnabledError().message()) {
+                         return done(by_copy);
+                       }
+                       // The token would also work at the members that reach the source.
+                       const bool is_answer =
+                           !IsUnreachable(status) && !absl::IsUnavailable(status) &&
+                           !absl::IsDeadlineExceeded(status) && !absl::IsCancelled(status);
+                       done(is_answer ? wrong : storage::NotServingError());
+                     });
 }
 
 void Forwarder::Ask(std::int64_t lease_id, bool renew, LeaseClock::Done done) {
-  if (is_plain_) return around_.leases->Ask(lease_id, renew, std::move(done));
+  if (is_plain_) return deps_.leases->Ask(lease_id, renew, std::move(done));
   const auto question = std::make_shared<LeaseQuestion>(this, lease_id, renew, std::move(done));
   ServesHere(*Serializable()) ? question->AskHere() : question->Route();
 }

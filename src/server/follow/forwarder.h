@@ -24,7 +24,7 @@ namespace stele::server {
 class Forwarder final : public Proposer, public Reader, public LeaseClock {
  public:
   // All outlive this object.
-  struct Surroundings {
+  struct Dependencies {
     const Clock* clock;
     Proposer* proposer;
     Reader* reader;
@@ -39,7 +39,7 @@ class Forwarder final : public Proposer, public Reader, public LeaseClock {
     UsersCheck* users;
   };
 
-  explicit Forwarder(Surroundings around);
+  explicit Forwarder(Dependencies deps);
 
   // Call this after the plan has changed.
   void OnPlan(const stelepb::FollowPlan& plan);
@@ -54,19 +54,19 @@ class Forwarder final : public Proposer, public Reader, public LeaseClock {
 
   void Linearizable(Reader::Done done) override;
   View LinearizableNow() override;
-  View Serializable() override { return around_.reader->Serializable(); }
+  View Serializable() override { return deps_.reader->Serializable(); }
   void SerializableLater(Reader::Done done) override {
-    around_.reader->SerializableLater(std::move(done));
+    deps_.reader->SerializableLater(std::move(done));
   }
 
   void Ask(std::int64_t lease_id, bool renew, LeaseClock::Done done) override;
-  void List(ListDone done) override { around_.leases->List(std::move(done)); }
+  void List(ListDone done) override { deps_.leases->List(std::move(done)); }
 
   // See ClientPorts::confirm_login. If the whole cluster has lost the source, the copy decides,
   // because an operator must be able to promote.
   void ConfirmLogin(const std::string& user, const std::string& password, bool matches_copy,
                     const ClientPorts::LoginDone& done);
-  const std::atomic<bool>* locked_out() const { return around_.board->locked_out(); }
+  const std::atomic<bool>* locked_out() const { return deps_.board->locked_out(); }
 
  private:
   class RoutedRequest;
@@ -77,7 +77,7 @@ class Forwarder final : public Proposer, public Reader, public LeaseClock {
   bool ServesHere(const storage::ReadView& view) const;
   void NoteLease(std::int64_t lease_id);
 
-  const Surroundings around_;
+  const Dependencies deps_;
   std::atomic<bool> is_plain_ = true;  // no request concerns another cluster
   std::mutex mutex_;
   stelepb::FollowCommand::Forwarded forwarded_;  // guarded by mutex_

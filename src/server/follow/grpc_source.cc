@@ -117,10 +117,10 @@ struct UnsentCall {
 class GrpcSource final : public Source {
  public:
   // `anonymous_tls` has no certificate. It is null if `tls` has none either.
-  GrpcSource(GrpcSourceSurroundings around, std::shared_ptr<StreamLayer> tls,
+  GrpcSource(GrpcSourceDependencies deps, std::shared_ptr<StreamLayer> tls,
              std::shared_ptr<StreamLayer> anonymous_tls)
-      : around_(std::move(around)),
-        options_(*around_.options),
+      : deps_(std::move(deps)),
+        options_(*deps_.options),
         tls_(std::move(tls)),
         anonymous_tls_(std::move(anonymous_tls)) {
     if (endpoints().empty()) return;
@@ -161,8 +161,8 @@ class GrpcSource final : public Source {
 
   absl::StatusOr<std::unique_ptr<SourceCopy>> Copy(const Progress& progress) override {
     const auto stream = OpenStream("/etcdserverpb.Maintenance/Snapshot", "", /*is_last=*/true);
-    return DownloadSnapshot(stream.get(), around_.files,
-                            absl::StrCat(around_.work_dir, "/follow-", ++downloads_), progress);
+    return DownloadSnapshot(stream.get(), deps_.files,
+                            absl::StrCat(deps_.work_dir, "/follow-", ++downloads_), progress);
   }
 
   absl::StatusOr<std::string> MetricsPage(int endpoint, absl::Duration timeout) override {
@@ -221,8 +221,8 @@ class GrpcSource final : public Source {
       if (!password.ok()) password = Prefix("--follow-password-file: ", password.status());
       return password;
     };
-    link.cluster_id = around_.cluster_id;
-    link.own_cluster_id = around_.own_cluster_id;
+    link.cluster_id = deps_.cluster_id;
+    link.own_cluster_id = deps_.own_cluster_id;
     return link;
   }
 
@@ -277,7 +277,7 @@ class GrpcSource final : public Source {
         });
   }
 
-  const GrpcSourceSurroundings around_;
+  const GrpcSourceDependencies deps_;
   const Options& options_;
   const std::shared_ptr<StreamLayer> tls_;
   const std::shared_ptr<StreamLayer> anonymous_tls_;
@@ -290,8 +290,8 @@ class GrpcSource final : public Source {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<Source>> OpenGrpcSource(GrpcSourceSurroundings around) {
-  const Options& options = *around.options;
+absl::StatusOr<std::unique_ptr<Source>> OpenGrpcSource(GrpcSourceDependencies deps) {
+  const Options& options = *deps.options;
   const auto open = [&options](const std::string& certificate, const std::string& key) {
     return TlsLayer::Open({.name = "connections to the followed cluster",
                            .certificate = {"--follow-cert", certificate},
@@ -306,7 +306,7 @@ absl::StatusOr<std::unique_ptr<Source>> OpenGrpcSource(GrpcSourceSurroundings ar
     if (!options.follow_cert.empty()) anonymous = open("", "");
   }
   if (!tls.ok() || !anonymous.ok()) return tls.ok() ? anonymous.status() : tls.status();
-  return std::unique_ptr<Source>(std::make_unique<GrpcSource>(std::move(around), *tls, *anonymous));
+  return std::unique_ptr<Source>(std::make_unique<GrpcSource>(std::move(deps), *tls, *anonymous));
 }
 
 }  // namespace stele::server

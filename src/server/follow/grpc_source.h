@@ -12,7 +12,7 @@
 
 namespace stele::server {
 
-struct GrpcSourceSurroundings {
+struct GrpcSourceDependencies {
   const Options* options = nullptr;
   storage::FileSystem* files = nullptr;
   std::string work_dir;                       // for snapshots
@@ -21,6 +21,6 @@ struct GrpcSourceSurroundings {
 };
 
 // Reads the files of the flags; the error begins with the flag. Without --follow, every call fails.
-absl::StatusOr<std::unique_ptr<Source>> OpenGrpcSource(GrpcSourceSurroundings around);
+absl::StatusOr<std::unique_ptr<Source>> OpenGrpcSource(GrpcSourceDependencies deps);
 
 }  // namespace stele::server

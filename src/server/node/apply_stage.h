@@ -26,7 +26,7 @@ class ApplyStage {
     LeaseKeeper::Options lease;
   };
   // All outlive this object.
-  struct Surroundings {
+  struct Dependencies {
     CurrentStore* store = nullptr;
     const Clock* clock = nullptr;
     Proposals* proposals = nullptr;
@@ -49,7 +49,7 @@ class ApplyStage {
     std::function<void()> wake_watch;
   };
 
-  ApplyStage(Options options, Surroundings around, Outputs outputs);
+  ApplyStage(Options options, Dependencies deps, Outputs outputs);
   ApplyStage(const ApplyStage&) = delete;
   ApplyStage& operator=(const ApplyStage&) = delete;
 
@@ -63,7 +63,7 @@ class ApplyStage {
   void Publish(storage::ApplyOutput* output);
   void Resolve(std::vector<storage::CommandResult> results);
 
-  const Surroundings around_;
+  const Dependencies deps_;
   const Outputs outputs_;
   std::unique_ptr<WatchHub> watch_hub_;
   std::unique_ptr<LeaseKeeper> lease_keeper_;

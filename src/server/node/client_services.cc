@@ -33,28 +33,28 @@ void DropSilentPeers(const Common& common, Replica* replica, stelepb::ReportResp
 
 }  // namespace
 
-ClientServices::ClientServices(const Surroundings& around)
-    : quotas_(std::make_shared<QuotaGate>(QuotaGate::Surroundings{
-          [common = around.common] { return common->clock.Now(); },
-          [threads = around.threads](absl::Duration delay, std::function<void()> task) {
+ClientServices::ClientServices(const Dependencies& deps)
+    : quotas_(std::make_shared<QuotaGate>(QuotaGate::Dependencies{
+          [common = deps.common] { return common->clock.Now(); },
+          [threads = deps.threads](absl::Duration delay, std::function<void()> task) {
             threads->peer_loop().RunAfter(delay, std::move(task));
           },
-          &around.replica->watch_hub().counters().write_delay_ms})) {
-  quotas_->OnSettings(*around.replica->View());
-  around.security->gate_keeper()->set_locked_out(around.forwarder->locked_out());
-  MakeWatchService(around);
-  http_ = std::make_unique<HttpEndpoints>(around.replica, around.forwarder, around.metrics);
-  if (around.common->options.metrics_hide_names) {
+          &deps.replica->watch_hub().counters().write_delay_ms})) {
+  quotas_->OnSettings(*deps.replica->View());
+  deps.security->gate_keeper()->set_locked_out(deps.forwarder->locked_out());
+  MakeWatchService(deps);
+  http_ = std::make_unique<HttpEndpoints>(deps.replica, deps.forwarder, deps.metrics);
+  if (deps.common->options.metrics_hide_names) {
     without_names_ = std::make_unique<EndpointsWithoutNames>(http_.get());
   }
-  internal_watches_ = std::make_unique<HubWatchSource>(&around.replica->watch_hub());
-  MakeMethods(around);
-  if (around.common->options.enable_grpc_gateway) MakeGateway(around);
+  internal_watches_ = std::make_unique<HubWatchSource>(&deps.replica->watch_hub());
+  MakeMethods(deps);
+  if (deps.common->options.enable_grpc_gateway) MakeGateway(deps);
 }
 
-void ClientServices::MakeWatchService(const Surroundings& around) {
+void ClientServices::MakeWatchService(const Dependencies& deps) {
   WatchRequests::Note note;
-  if (AuditLog* const audit_log = around.security->audit_log(); audit_log != nullptr) {
+  if (AuditLog* const audit_log = deps.security->audit_log(); audit_log != nullptr) {
     note = [audit_log](const Call& call, const etcdserverpb::WatchCreateRequest& request,
                        const absl::Status& outcome) {
       NoteRequest(call, "/etcdserverpb.Watch/Watch", request, outcome, request.start_revision(),
@@ -62,39 +62,39 @@ void ClientServices::MakeWatchService(const Surroundings& around) {
     };
   }
   watch_service_ = std::make_unique<WatchService>(
-      &around.replica->watch_hub(),
-      [this, replica = around.replica, common = around.common](const Call& call) {
+      &deps.replica->watch_hub(),
+      [this, replica = deps.replica, common = deps.common](const Call& call) {
         absl::Status refused = MethodRows::CheckLearnerStream(call, *replica);
         if (replica->service().outage != Outage::kNone && call.Metadata("client-api-version")) {
           refused.Update(watch_redirects_.Check(call.peer(), common->clock.Now()));
         }
         return refused;
       },
-      around.security->gate_keeper(), std::move(note),
+      deps.security->gate_keeper(), std::move(note),
       [quotas = quotas_](const Call::CallerPtr& caller) { return quotas->AdmitWatch(caller); });
 }
 
-ClientPorts ClientServices::MakePorts(const Surroundings& around) const {
-  const Common* const common = around.common;
-  Threads* const threads = around.threads;
-  Maintenance* const maintenance = around.maintenance;
+ClientPorts ClientServices::MakePorts(const Dependencies& deps) const {
+  const Common* const common = deps.common;
+  Threads* const threads = deps.threads;
+  Maintenance* const maintenance = deps.maintenance;
   ClientPorts ports;
-  ports.facts = around.replica;
-  ports.proposer = around.forwarder;
-  ports.reader = &around.replica->reads();
-  ports.key_reader = around.forwarder;
-  ports.compaction = &around.replica->apply_loop();
-  ports.lease_clock = around.forwarder;
-  ports.confirm_login = std::bind_front(&Forwarder::ConfirmLogin, around.forwarder);
-  ports.members = around.members;
+  ports.facts = deps.replica;
+  ports.proposer = deps.forwarder;
+  ports.reader = &deps.replica->reads();
+  ports.key_reader = deps.forwarder;
+  ports.compaction = &deps.replica->apply_loop();
+  ports.lease_clock = deps.forwarder;
+  ports.confirm_login = std::bind_front(&Forwarder::ConfirmLogin, deps.forwarder);
+  ports.members = deps.members;
   ports.watches = internal_watches_.get();
-  ports.guard = around.security->gate_keeper();
+  ports.guard = deps.security->gate_keeper();
   ports.random = [common] { return common->host.RandomBits(); };
   ports.in_background = [threads](auto task) { threads->scans().Post(std::move(task)); };
   ports.in_turn = [threads](auto task) { threads->pages().Post(std::move(task)); };
   ports.defragment = [maintenance] { return maintenance->Defragment(); };
   ports.meters = maintenance->api_meters();
-  if (AuditLog* const audit_log = around.security->audit_log(); audit_log != nullptr) {
+  if (AuditLog* const audit_log = deps.security->audit_log(); audit_log != nullptr) {
     ports.audit = [audit_log](std::string line) { audit_log->Note(std::move(line)); };
   }
   ports.make_backup = [maintenance](BackupDone done) { maintenance->MakeBackup(std::move(done)); };
@@ -107,8 +107,8 @@ ClientPorts ClientServices::MakePorts(const Surroundings& around) const {
   ports.large_answers = std::make_shared<LargeAnswers>(
       LargeAnswers::Surroundings{common->answer_memory, ports.in_turn, ports.after, ports.now,
                                  common->limit_hits, common->memory_budget.read_bytes});
-  ports.report = [common, replica = around.replica,
-                  metrics = around.metrics](stelepb::ReportResponse* report) {
+  ports.report = [common, replica = deps.replica,
+                  metrics = deps.metrics](stelepb::ReportResponse* report) {
     FillReport(metrics(), report);
     DropSilentPeers(*common, replica, report);
     report->set_is_serving_spare(replica->is_learner() && replica->serves_clients());
@@ -116,11 +116,10 @@ ClientPorts ClientServices::MakePorts(const Surroundings& around) const {
         std::min<std::uint64_t>(storage::AvailableBytes(common->options.data_dir), INT64_MAX)));
     for (const auto& alarm : replica->View()->Alarms()) *report->add_alarms() = alarm;
   };
-  ports.follow = [replica = around.replica](const stelepb::FollowRequest& request,
-                                            FollowDone done) {
+  ports.follow = [replica = deps.replica](const stelepb::FollowRequest& request, FollowDone done) {
     AnswerFollowRequest(&replica->reads(), &replica->proposals(), request, std::move(done));
   };
-  ports.list_watchers = [hub = &around.replica->watch_hub()](
+  ports.list_watchers = [hub = &deps.replica->watch_hub()](
                             std::size_t limit, const ClientPorts::WatchersListed& listed) {
     hub->Ask({[limit, listed](const WatcherTable& table, std::int64_t published_revision) {
       stelepb::WatchersResponse response = ListWatchers(table, published_revision, limit);
@@ -130,38 +129,38 @@ ClientPorts ClientServices::MakePorts(const Surroundings& around) const {
   return ports;
 }
 
-void ClientServices::MakeMethods(const Surroundings& around) {
-  const Options& options = around.common->options;
+void ClientServices::MakeMethods(const Dependencies& deps) {
+  const Options& options = deps.common->options;
   // Leases shorter than one and a half election timeouts could not outlive an election.
   const std::int64_t ttl_min = (3 * options.election_timeout_ms / 2 + 999) / 1000;
   AddClientMethods(
-      MakePorts(around),
+      MakePorts(deps),
       {.kv = {static_cast<int>(options.max_txn_ops),
-              {options.max_delete_keys, around.common->memory_budget.large_response_bytes}},
-       .lease = {ttl_min, around.leader_bound_streams, options.max_leases,
-                 [keeper = &around.replica->lease_keeper()] { return keeper->lease_count(); }},
+              {options.max_delete_keys, deps.common->memory_budget.large_response_bytes}},
+       .lease = {ttl_min, deps.leader_bound_streams, options.max_leases,
+                 [keeper = &deps.replica->lease_keeper()] { return keeper->lease_count(); }},
        .range_stream = {options.max_request_bytes},
        .snapshot = {options.backup_bandwidth, static_cast<int>(options.max_snapshots)},
        .auth = {.bcrypt_cost = static_cast<int>(options.bcrypt_cost),
-                .in_hash_pool = [hashes = &around.threads->hashes()](
+                .in_hash_pool = [hashes = &deps.threads->hashes()](
                                     auto task) { return hashes->Post(std::move(task)); },
-                .signer = around.security->token_signer(),
+                .signer = deps.security->token_signer(),
                 .failures = std::make_shared<FailedLogins>(options.failed_login_rate)},
        .quota_bytes = QuotaBytes(options),
        .quotas = quotas_,
-       .archive = around.archive},
+       .archive = deps.archive},
       watch_service_->WatchMethod(), &client_methods_);
 }
 
-void ClientServices::MakeGateway(const Surroundings& around) {
-  const Options* const options = &around.common->options;
+void ClientServices::MakeGateway(const Dependencies& deps) {
+  const Options* const options = &deps.common->options;
   JsonGateway::Options gateway;
   gateway.max_message_bytes = MaxReceiveMessageBytes(*options);
-  gateway.refuses_certificate_names = [options, gate_keeper = around.security->gate_keeper()] {
+  gateway.refuses_certificate_names = [options, gate_keeper = deps.security->gate_keeper()] {
     return options->client_cert_auth && !gate_keeper->is_auth_off();
   };
-  gateway.identifies_by_certificate = around.manages_certificates;
-  gateway.in_background = [json = &around.threads->json()](auto task) {
+  gateway.identifies_by_certificate = deps.manages_certificates;
+  gateway.in_background = [json = &deps.threads->json()](auto task) {
     json->Post(std::move(task));
   };
   gateway_ = std::make_shared<JsonGateway>(std::move(gateway), &client_methods_);

@@ -24,7 +24,7 @@ class Forwarder;
 class ClientServices {
  public:
   // All outlive this object.
-  struct Surroundings {
+  struct Dependencies {
     const Common* common;
     Threads* threads;
     Replica* replica;
@@ -38,7 +38,7 @@ class ClientServices {
     bool manages_certificates;
   };
 
-  explicit ClientServices(const Surroundings& around);
+  explicit ClientServices(const Dependencies& deps);
 
   const MethodRows* methods() const { return &client_methods_; }
   HttpEndpoints* http() const { return http_.get(); }
@@ -52,10 +52,10 @@ class ClientServices {
   QuotaGate& quotas() const { return *quotas_; }
 
  private:
-  void MakeWatchService(const Surroundings& around);
-  ClientPorts MakePorts(const Surroundings& around) const;
-  void MakeMethods(const Surroundings& around);
-  void MakeGateway(const Surroundings& around);
+  void MakeWatchService(const Dependencies& deps);
+  ClientPorts MakePorts(const Dependencies& deps) const;
+  void MakeMethods(const Dependencies& deps);
+  void MakeGateway(const Dependencies& deps);
 
   const std::shared_ptr<QuotaGate> quotas_;
   WatchRedirects watch_redirects_;

@@ -35,20 +35,20 @@ constexpr absl::Duration kPollInterval = absl::Milliseconds(20);
 
 }  // namespace
 
-ClusterJoin::ClusterJoin(const Surroundings& around)
-    : options_(around.common->options),
-      host_(around.common->host),
-      apply_rule_(around.common->apply_rule),
-      network_(around.network),
-      lifecycle_(*around.lifecycle),
-      boot_(*around.boot),
-      bootstrapper_(*around.bootstrapper),
-      guard_(*around.guard),
-      storage_(*around.storage),
-      replica_(*around.replica),
-      peers_(*around.peers),
-      conflicts_(*around.conflicts),
-      leadership_(*around.leadership),
+ClusterJoin::ClusterJoin(const Dependencies& deps)
+    : options_(deps.common->options),
+      host_(deps.common->host),
+      apply_rule_(deps.common->apply_rule),
+      network_(deps.network),
+      lifecycle_(*deps.lifecycle),
+      boot_(*deps.boot),
+      bootstrapper_(*deps.bootstrapper),
+      guard_(*deps.guard),
+      storage_(*deps.storage),
+      replica_(*deps.replica),
+      peers_(*deps.peers),
+      conflicts_(*deps.conflicts),
+      leadership_(*deps.leadership),
       identity_(replica_.identity()) {}
 
 Admission ClusterJoin::MakeAdmission(absl::Duration patience) const {
@@ -77,9 +77,9 @@ AdmissionSurroundings ClusterJoin::WayToOthers() const {
   question.set_start_id(host_.RandomId());
   question.set_history_id(replica_.View()->history_id());
   question.set_apply_rule(static_cast<std::uint32_t>(apply_rule_));
-  AdmissionSurroundings around;
-  around.others = [this] { return peers_.transport().Peers(); };
-  around.ask = [this, question](raft::NodeId peer, auto done) {
+  AdmissionSurroundings deps;
+  deps.others = [this] { return peers_.transport().Peers(); };
+  deps.ask = [this, question](raft::NodeId peer, auto done) {
     peers_.transport().AskAdmission(peer, question, [this, peer, done](auto answer) {
       if (answer.ok()) {
         const HistoryConflict sender{.peer = peer, .has_leader = answer->knows_leader};
@@ -88,7 +88,7 @@ AdmissionSurroundings ClusterJoin::WayToOthers() const {
       done(std::move(answer));
     });
   };
-  return around;
+  return deps;
 }
 
 absl::Status ClusterJoin::SeekAdmissionOfOthers(const std::function<bool()>& give_up) {

@@ -24,7 +24,7 @@ namespace stele::server {
 class ClusterJoin {
  public:
   // All outlive this object.
-  struct Surroundings {
+  struct Dependencies {
     const Common* common;
     PeerNetwork* network;
     Lifecycle* lifecycle;
@@ -38,7 +38,7 @@ class ClusterJoin {
     Leadership* leadership;
   };
 
-  explicit ClusterJoin(const Surroundings& around);
+  explicit ClusterJoin(const Dependencies& deps);
 
   // Before this member promises anything in this life. kDataLoss: it must be repaired.
   absl::Status SeekAdmissionOfOthers(const std::function<bool()>& give_up);

@@ -16,29 +16,29 @@ constexpr int kAdviceEverySeconds = 600;
 
 }  // namespace
 
-ClusterMember::ClusterMember(Surroundings around)
-    : around_(std::move(around)),
-      lifecycle_(*around_.lifecycle),
-      network_(&around_.common->options, around_.network),
-      boot_(around_.disk->files(), around_.data_dir, &lifecycle_),
-      start_{around_.common->options,
-             DiscoveryOf(around_.common->options, around_.is_founding),
-             &around_.common->host,
-             around_.disk->files(),
-             around_.data_dir,
+ClusterMember::ClusterMember(Dependencies deps)
+    : deps_(std::move(deps)),
+      lifecycle_(*deps_.lifecycle),
+      network_(&deps_.common->options, deps_.network),
+      boot_(deps_.disk->files(), deps_.data_dir, &lifecycle_),
+      start_{deps_.common->options,
+             DiscoveryOf(deps_.common->options, deps_.is_founding),
+             &deps_.common->host,
+             deps_.disk->files(),
+             deps_.data_dir,
              &network_,
              &boot_,
-             around_.open_peer_port},
-      storage_({&around_.common->options, &around_.common->memory_budget, &around_.common->host,
-                around_.disk, around_.data_dir, &lifecycle_, &boot_,
-                [this] { return bootstrapper_.Begin(give_up_); }},
-               StorageOutputs()),
-      threads_(&around_.common->host, &network_.loop()) {
+             deps_.open_peer_port},
+      storage_(
+          {&deps_.common->options, &deps_.common->memory_budget, &deps_.common->host, deps_.disk,
+           deps_.data_dir, &lifecycle_, &boot_, [this] { return bootstrapper_.Begin(give_up_); }},
+          StorageOutputs()),
+      threads_(&deps_.common->host, &network_.loop()) {
   const auto step_down = [this] {
     if (replica_->facts().is_leader) leadership_->LetAnotherLead("damaged");
   };
   repair_ = std::make_unique<Repair>(
-      Repair::Surroundings{&around_.common->options, &around_.common->host, &network_, &lifecycle_,
+      Repair::Dependencies{&deps_.common->options, &deps_.common->host, &network_, &lifecycle_,
                            &boot_, &storage_, step_down});
 }
 
@@ -65,29 +65,29 @@ absl::Status ClusterMember::Recover(const std::function<bool()>& give_up) {
 
 BlockingReplica ClusterMember::blocking_replica() const {
   return {replica_.get(), &replica_->reads(), &replica_->proposals(), &peers_->membership(),
-          &around_.common->host};
+          &deps_.common->host};
 }
 
 void ClusterMember::MakeParts() {
-  const Common* const common = around_.common;
+  const Common* const common = deps_.common;
   replica_ = std::make_unique<Replica>(common, &storage_);
-  peers_ = std::make_unique<Peers>(Peers::Surroundings{
+  peers_ = std::make_unique<Peers>(Peers::Dependencies{
       common, &network_, &lifecycle_, &boot_, &storage_, &threads_, replica_.get(),
       [this] { lifecycle_.StopWith(conflicts_->ConflictError()); }});
   PeerTransport* const transport = &peers_->transport();
   replica_->Connect(transport, transport, ReplicaOutputs());
   peers_->MakeMembership();
-  conflicts_ = std::make_unique<ConflictWatch>(ConflictWatch::Surroundings{
-      common, around_.data_dir, &lifecycle_, &boot_, repair_.get(), replica_.get(), peers_.get()});
+  conflicts_ = std::make_unique<ConflictWatch>(ConflictWatch::Dependencies{
+      common, deps_.data_dir, &lifecycle_, &boot_, repair_.get(), replica_.get(), peers_.get()});
   leadership_ = std::make_unique<Leadership>(common, &threads_.peer_loop(), replica_.get());
   service_ =
       std::make_unique<ServiceMonitor>(common, &threads_.peer_loop(), replica_.get(), transport);
   maintenance_ = std::make_unique<Maintenance>(
-      Maintenance::Surroundings{common, &lifecycle_, &storage_, repair_.get(), &threads_,
+      Maintenance::Dependencies{common, &lifecycle_, &storage_, repair_.get(), &threads_,
                                 replica_.get(), transport, leadership_.get()});
   replacer_ = std::make_unique<Replacer>(common, &threads_.peer_loop(), replica_.get(),
                                          &peers_->membership());
-  join_ = std::make_unique<ClusterJoin>(ClusterJoin::Surroundings{
+  join_ = std::make_unique<ClusterJoin>(ClusterJoin::Dependencies{
       common, &network_, &lifecycle_, &boot_, &bootstrapper_, &guard_, &storage_, replica_.get(),
       peers_.get(), conflicts_.get(), leadership_.get()});
   peers_->MakeMethods(&maintenance_->state_watch());
@@ -174,10 +174,10 @@ void ClusterMember::AdviseIfLeaderless() {
 
 absl::Status ClusterMember::Join(const std::function<bool()>& give_up) {
   spdlog::info("member {:x} '{}' of cluster {:x} starts: term {}, log {} to {}, applied {}",
-               replica_->member_id(), around_.common->options.name, replica_->cluster_id(),
+               replica_->member_id(), deps_.common->options.name, replica_->cluster_id(),
                replica_->raft_term(), replica_->at_start().first_index.value,
                replica_->facts().last_index.load(), replica_->apply_loop().applied_index());
-  WarnIfMoved(around_.common->options, boot_.members(), replica_->identity().self);
+  WarnIfMoved(deps_.common->options, boot_.members(), replica_->identity().self);
   threads_.peer_loop().Start();
   absl::Status status = join_->SeekAdmissionOfOthers(give_up);
   if (absl::IsDataLoss(status)) repair_->EnterQuarantine(status);
@@ -189,7 +189,7 @@ absl::Status ClusterMember::Join(const std::function<bool()>& give_up) {
   peers_->link_monitor().Start();
   maintenance_->Start();
   if (start_.discovery == Discovery::kPods) {
-    pod_watch_ = std::make_unique<PodWatch>(PodWatch::Surroundings{
+    pod_watch_ = std::make_unique<PodWatch>(PodWatch::Dependencies{
         &start_.options, blocking_replica(), peers_.get(), &guard_, &lifecycle_});
   }
   return absl::OkStatus();
@@ -217,16 +217,16 @@ absl::Status ClusterMember::PrepareFeatures(const std::function<bool()>& give_up
       spdlog::warn("cannot set up the cluster: {}; retrying", std::string(status.message()));
     }
     if (give_up()) return absl::CancelledError("asked to stop");
-    around_.common->host.Sleep(absl::Milliseconds(200));
+    deps_.common->host.Sleep(absl::Milliseconds(200));
   }
 }
 
 bool ClusterMember::Return(const std::function<bool()>& give_up) {
-  const Options& options = around_.common->options;
+  const Options& options = deps_.common->options;
   const bool waits = options.replicas > 0 ||
                      (storage_.store() != nullptr &&
                       ClusterSettings::Read(*storage_.View()).policy.replace_after_ms() > 0);
-  return AskToReturn({&options, &around_.common->host, &network_, &boot_, waits}, give_up);
+  return AskToReturn({&options, &deps_.common->host, &network_, &boot_, waits}, give_up);
 }
 
 std::string ClusterMember::RemovedMessage() const {

@@ -1,5 +1,5 @@
 // One member of a cluster without its ports: recovery, replication, and all that it exchanges with
-// the other members. It reaches the machine only through the interfaces in Surroundings, so the
+// the other members. It reaches the machine only through the interfaces in Dependencies, so the
 // daemon (node.h) and the simulator run the same code.
 //
 // The owner's thread calls Recover, Join and AwaitReady in this order, and Stop. They block, and
@@ -35,7 +35,7 @@ namespace stele::server {
 class ClusterMember {
  public:
   // All outlive this object.
-  struct Surroundings {
+  struct Dependencies {
     const Common* common;  // has the host
     Disk* disk;
     PeerNetwork* network;
@@ -45,7 +45,7 @@ class ClusterMember {
     bool is_founding = false;     // see DiscoveryOf
   };
 
-  explicit ClusterMember(Surroundings around);
+  explicit ClusterMember(Dependencies deps);
   ClusterMember(const ClusterMember&) = delete;
   ClusterMember& operator=(const ClusterMember&) = delete;
 
@@ -98,7 +98,7 @@ class ClusterMember {
   void AdviseIfLeaderless();
 
   // A part uses those above it, and is destroyed before them.
-  const Surroundings around_;
+  const Dependencies deps_;
   Lifecycle& lifecycle_;
   std::vector<Feature> features_;
   PodNetwork network_;

@@ -7,15 +7,15 @@
 
 namespace stele::server {
 
-ConflictWatch::ConflictWatch(const Surroundings& around)
-    : common_(*around.common),
+ConflictWatch::ConflictWatch(const Dependencies& deps)
+    : common_(*deps.common),
       options_(common_.options),
-      data_dir_(*around.data_dir),
-      lifecycle_(*around.lifecycle),
-      boot_(*around.boot),
-      repair_(*around.repair),
-      replica_(*around.replica),
-      peers_(*around.peers) {}
+      data_dir_(*deps.data_dir),
+      lifecycle_(*deps.lifecycle),
+      boot_(*deps.boot),
+      repair_(*deps.repair),
+      replica_(*deps.replica),
+      peers_(*deps.peers) {}
 
 ConflictAction ConflictWatch::JudgeConflicts() const {
   if (peers_.history_guard().conflict_count() == 0) return ConflictAction::kContinue;

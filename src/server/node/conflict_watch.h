@@ -16,7 +16,7 @@ namespace stele::server {
 class ConflictWatch {
  public:
   // All outlive this object.
-  struct Surroundings {
+  struct Dependencies {
     const Common* common;
     const DataDir* data_dir;
     Lifecycle* lifecycle;
@@ -26,7 +26,7 @@ class ConflictWatch {
     Peers* peers;
   };
 
-  explicit ConflictWatch(const Surroundings& around);
+  explicit ConflictWatch(const Dependencies& deps);
 
   // Any thread.
   ConflictAction JudgeConflicts() const;

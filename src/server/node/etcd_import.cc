@@ -122,7 +122,7 @@ class DatabaseImport {
 class MemberImport {
  public:
   // All outlive this object.
-  struct Surroundings {
+  struct Dependencies {
     const Common* common;
     const PeerDialer* dialer;
     Disk* disk;
@@ -132,12 +132,12 @@ class MemberImport {
     const std::function<bool()>* give_up;
   };
 
-  explicit MemberImport(const Surroundings& around)
-      : around_(around),
-        options_(around.common->options),
-        etcd_(*around.etcd),
+  explicit MemberImport(const Dependencies& deps)
+      : deps_(deps),
+        options_(deps.common->options),
+        etcd_(*deps.etcd),
         advice_{options_.data_dir},
-        database_(&etcd_.database, around.staging->store()) {}
+        database_(&etcd_.database, deps.staging->store()) {}
 
   absl::Status Run() {
     stelepb::ImportRequest request;
@@ -147,8 +147,8 @@ class MemberImport {
     AddUrls(etcd_.log);
     if (etcd_.log.members().empty()) AddUrlsOfFlags();
     const absl::Time began = MonotonicNow();
-    while (!(*around_.give_up)()) {
-      const ImportSurvey survey = SurveyImport(*around_.dialer, urls_, request);
+    while (!(*deps_.give_up)()) {
+      const ImportSurvey survey = SurveyImport(*deps_.dialer, urls_, request);
       if (survey.source) return Follow(*survey.source);
       if (survey.running) return JoinRunning(*survey.running);
       const std::size_t asked = urls_.size();
@@ -236,10 +236,10 @@ class MemberImport {
     if (status.ok()) status = Replay(log.last_index(), read);
     if (!status.ok()) return Failed(status);
     absl::StatusOr<stelepb::ImportedState> state =
-        storage::DescribeImport(*around_.staging->store()->Snapshot(), !others.empty());
+        storage::DescribeImport(*deps_.staging->store()->Snapshot(), !others.empty());
     if (!state.ok()) return Failed(state.status());
     stelepb::ImportOrigin* const origin = state->mutable_origin();
-    origin->set_history_id(around_.common->host.RandomId());
+    origin->set_history_id(deps_.common->host.RandomId());
     origin->set_last_term(log.last_term());
     origin->set_last_index(log.last_index());
     origin->set_term(term);
@@ -247,13 +247,13 @@ class MemberImport {
     *state->mutable_removed() = log.removed();
     status = Complete(*state, /*has_state=*/true);
     if (!status.ok() || others.empty()) return status;
-    around_.service->Publish(*std::move(state));
+    deps_.service->Publish(*std::move(state));
     const absl::Time until = MonotonicNow() + kFetchTimeout;
     const auto has_fetched = [this](const stelepb::EtcdLog& other) {
-      return around_.service->HasFetched(other.member_id());
+      return deps_.service->HasFetched(other.member_id());
     };
     while (!std::ranges::all_of(others, has_fetched) && MonotonicNow() < until) {
-      if ((*around_.give_up)()) return Stopped();
+      if ((*deps_.give_up)()) return Stopped();
       absl::SleepFor(kStepInterval / 5);
     }
     return absl::OkStatus();
@@ -276,7 +276,7 @@ class MemberImport {
     }
     if (!replayed.ok()) return Failed(replayed);
     const absl::StatusOr<stelepb::ImportedState> own =
-        storage::DescribeImport(*around_.staging->store()->Snapshot(), /*with_hash=*/true);
+        storage::DescribeImport(*deps_.staging->store()->Snapshot(), /*with_hash=*/true);
     if (!own.ok()) return Failed(own.status());
     const std::string difference = storage::CompareImports(*own, state);
     if (difference.empty()) return Complete(state, /*has_state=*/true);
@@ -286,7 +286,7 @@ class MemberImport {
         "data directory {}: after the same entries, etcd's data differs from that of member {:x}: "
         "{}. One of them is corrupt. {}",
         options_.data_dir, source_id, difference, advice_.ChooseAfterMismatch(source_id));
-    const absl::Status recorded = around_.staging->Refuse(message);
+    const absl::Status recorded = deps_.staging->Refuse(message);
     return recorded.ok() ? absl::FailedPreconditionError(message) : Failed(recorded);
   }
 
@@ -322,7 +322,7 @@ class MemberImport {
   }
 
   absl::Status AwaitDatabase() {
-    while (!(*around_.give_up)()) {
+    while (!(*deps_.give_up)()) {
       if (std::optional<absl::Status> result = database_.Poll()) return *result;
     }
     return Stopped();
@@ -335,14 +335,14 @@ class MemberImport {
     if (last == etcd_.applied_index) return absl::OkStatus();
     spdlog::info("import: applying the entries {} to {}, which etcd's database lacks",
                  etcd_.applied_index + 1, last);
-    const auto store = storage::StateMachine::Open(around_.staging->store(),
-                                                   around_.common->memory_budget.state_machine);
+    const auto store = storage::StateMachine::Open(deps_.staging->store(),
+                                                   deps_.common->memory_budget.state_machine);
     if (!store.ok()) return store.status();
     // etcd's minimum is one and a half election timeouts, in whole heartbeats, rounded up.
     const std::int64_t ticks = 3 * (options_.election_timeout_ms / options_.heartbeat_interval_ms);
     const std::int64_t ttl_seconds_min = (ticks / 2 * options_.heartbeat_interval_ms + 999) / 1000;
     for (std::uint64_t index = etcd_.applied_index; index++ < last;) {
-      if ((*around_.give_up)()) return Stopped();
+      if ((*deps_.give_up)()) return Stopped();
       const absl::StatusOr<etcdfilespb::Entry> entry = read(index);
       if (!entry.ok()) return entry.status();
       absl::Status status = storage::ReplayEtcdEntry(*entry, ttl_seconds_min, store->get());
@@ -353,18 +353,17 @@ class MemberImport {
 
   absl::Status Complete(const stelepb::ImportedState& state, bool has_state) const {
     // Without the state, the leader's snapshot has yet to come.
-    absl::Status status =
-        has_state ? around_.staging->store()->Flush() : around_.staging->EmptyStore();
+    absl::Status status = has_state ? deps_.staging->store()->Flush() : deps_.staging->EmptyStore();
     if (status.ok()) {
-      status = CheckSpaceForImport(around_.disk, options_, has_state ? 0 : etcd_.database.size());
+      status = CheckSpaceForImport(deps_.disk, options_, has_state ? 0 : etcd_.database.size());
     }
     if (!status.ok()) return Failed(status);
     status =
-        around_.staging->Complete({.identity = {etcd_.log.cluster_id(), {etcd_.log.member_id()}},
-                                   .state = state,
-                                   .has_state = has_state,
-                                   .fingerprint = etcd_.fingerprint,
-                                   .wal_dir = SeparateWalDir(options_.wal_dir, options_.data_dir)});
+        deps_.staging->Complete({.identity = {etcd_.log.cluster_id(), {etcd_.log.member_id()}},
+                                 .state = state,
+                                 .has_state = has_state,
+                                 .fingerprint = etcd_.fingerprint,
+                                 .wal_dir = SeparateWalDir(options_.wal_dir, options_.data_dir)});
     if (!status.ok()) return Failed(status);
     spdlog::info("import: finished{}. etcd's files are kept in {}/member/etcd",
                  has_state ? fmt::format(" at revision {}", state.revision()) : "",
@@ -374,7 +373,7 @@ class MemberImport {
 
   absl::Status Failed(const absl::Status& status) const { return advice_.Explain(status); }
 
-  const Surroundings around_;
+  const Dependencies deps_;
   const Options& options_;
   const EtcdDir& etcd_;
   const ImportAdvice advice_;

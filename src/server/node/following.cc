@@ -22,7 +22,7 @@ bool ServesWithoutCertificate(const Options& options) {
          std::ranges::any_of(options.listen_client_http_urls, is_open);
 }
 
-Follower::Surroundings FollowerSurroundings(const Common& common, ClusterMember* member,
+Follower::Dependencies FollowerSurroundings(const Common& common, ClusterMember* member,
                                             Source* source) {
   return {
       .replica = member->blocking_replica(),

@@ -23,16 +23,16 @@ constexpr absl::Duration kRecountInterval = absl::Seconds(10);
 
 }  // namespace
 
-Maintenance::Maintenance(const Surroundings& around)
-    : options_(around.common->options),
-      clock_(around.common->clock),
-      lifecycle_(*around.lifecycle),
-      storage_(*around.storage),
-      threads_(*around.threads),
-      replica_(*around.replica),
-      leadership_(*around.leadership) {
-  MakeStateWatch(around.repair, around.transport);
-  MakeScrub(around.repair);
+Maintenance::Maintenance(const Dependencies& deps)
+    : options_(deps.common->options),
+      clock_(deps.common->clock),
+      lifecycle_(*deps.lifecycle),
+      storage_(*deps.storage),
+      threads_(*deps.threads),
+      replica_(*deps.replica),
+      leadership_(*deps.leadership) {
+  MakeStateWatch(deps.repair, deps.transport);
+  MakeScrub(deps.repair);
 }
 
 void Maintenance::Start() {
@@ -53,24 +53,24 @@ void Maintenance::MakeScrub(Repair* repair) {
 }
 
 void Maintenance::MakeStateWatch(Repair* repair, PeerTransport* transport) {
-  StateWatch::Surroundings around;
-  around.self = replica_.identity().self;
-  around.cluster_id = replica_.identity().cluster_id;
-  around.facts = &replica_.facts();
-  around.applied_index = [this] { return replica_.apply_loop().applied_index(); };
-  around.voters = [this] { return VotersOf(replica_.View()->Members()); };
-  around.propose_check = [this] {
+  StateWatch::Surroundings deps;
+  deps.self = replica_.identity().self;
+  deps.cluster_id = replica_.identity().cluster_id;
+  deps.facts = &replica_.facts();
+  deps.applied_index = [this] { return replica_.apply_loop().applied_index(); };
+  deps.voters = [this] { return VotersOf(replica_.View()->Members()); };
+  deps.propose_check = [this] {
     stelepb::Command command;
     command.mutable_state_check();
     // Lost, it is followed by another.
     replica_.proposals().Propose(&command, [](const storage::CommandResult&) {});
   };
-  around.report = [transport](raft::NodeId leader, const stelepb::StateReport& report,
-                              StateWatch::Done done) {
+  deps.report = [transport](raft::NodeId leader, const stelepb::StateReport& report,
+                            StateWatch::Done done) {
     transport->ReportState(leader, report, std::move(done));
   };
-  around.differs = [repair](const absl::Status& status) { repair->EnterQuarantine(status); };
-  state_watch_ = std::make_unique<StateWatch>(&threads_.peer_loop(), std::move(around));
+  deps.differs = [repair](const absl::Status& status) { repair->EnterQuarantine(status); };
+  state_watch_ = std::make_unique<StateWatch>(&threads_.peer_loop(), std::move(deps));
 }
 
 void Maintenance::StartAutoCompaction() {

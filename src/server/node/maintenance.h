@@ -27,7 +27,7 @@ namespace stele::server {
 class Maintenance {
  public:
   // All outlive this object.
-  struct Surroundings {
+  struct Dependencies {
     const Common* common;
     Lifecycle* lifecycle;
     MemberStorage* storage;
@@ -38,7 +38,7 @@ class Maintenance {
     Leadership* leadership;
   };
 
-  explicit Maintenance(const Surroundings& around);
+  explicit Maintenance(const Dependencies& deps);
 
   // Before Start. Automatic compactions then take the same way as those of clients.
   void CompactThrough(Proposer* proposer) { compactions_ = proposer; }

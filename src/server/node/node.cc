@@ -38,7 +38,7 @@ absl::Status Node::Start(const std::function<bool()>& give_up) {
   }
   if (!status.ok()) return status;
   network_ = std::make_unique<GrpcPeerNetwork>(security_.dialer());
-  member_ = std::make_unique<ClusterMember>(ClusterMember::Surroundings{
+  member_ = std::make_unique<ClusterMember>(ClusterMember::Dependencies{
       &common_, &disk_, network_.get(), data_dir_.get(), &lifecycle_,
       [this](const MethodRows* methods) { return OpenEmptyPeerPort(methods); },
       pki_ != nullptr && pki_->state().is_founding()});
@@ -50,7 +50,7 @@ absl::Status Node::Start(const std::function<bool()>& give_up) {
   security_.MakeAuth(&member_->replica());
   latency_ = std::make_unique<LatencyMonitor>(&common_, member_.get());
   backup_ = std::make_unique<Backup>(&common_, &disk_, member_.get(), pki_);
-  services_ = std::make_unique<ClientServices>(ClientServices::Surroundings{
+  services_ = std::make_unique<ClientServices>(ClientServices::Dependencies{
       &common_, &member_->threads(), &member_->replica(), &security_,
       &member_->peers().membership(), member_->service().leader_bound_streams(),
       &member_->maintenance(), [this] { return Metrics(); }, &backup_->reader(),
@@ -149,7 +149,7 @@ absl::StatusOr<std::shared_ptr<void>> Node::OpenEmptyPeerPort(const MethodRows* 
 }
 
 void Node::AttachProtection() {
-  protection_ = std::make_unique<Protection>(Protection::Surroundings{
+  protection_ = std::make_unique<Protection>(Protection::Dependencies{
       member_->blocking_replica(), pki_, root_password_hash_, member_->boot().origin(),
       [this] { security_.CloseFormerTransport(); }});
   member_->Attach({.applied = [this](const auto& output) { security_.OnAuthOutput(output); },

@@ -16,23 +16,23 @@
 
 namespace stele::server {
 
-Peers::Peers(Surroundings around)
-    : common_(*around.common),
+Peers::Peers(Dependencies deps)
+    : common_(*deps.common),
       options_(common_.options),
-      lifecycle_(*around.lifecycle),
-      boot_(*around.boot),
-      storage_(*around.storage),
-      threads_(*around.threads),
-      replica_(*around.replica),
+      lifecycle_(*deps.lifecycle),
+      boot_(*deps.boot),
+      storage_(*deps.storage),
+      threads_(*deps.threads),
+      replica_(*deps.replica),
       identity_(storage_.identity()) {
-  history_guard_ = std::make_unique<HistoryGuard>(HistoryGuard::Surroundings{
+  history_guard_ = std::make_unique<HistoryGuard>(HistoryGuard::Dependencies{
       .self = identity_.self,
       .restored = boot_.origin().IsDerived(),
       .clock = &common_.clock,
       .history = [this] { return replica_.View()->history(); },
       .leader = [this] { return raft::NodeId{replica_.facts().leader}; },
       .last_index = [this] { return raft::Index{replica_.facts().last_index}; }});
-  MakeTransport(around.network);
+  MakeTransport(deps.network);
   admission_desk_ = std::make_unique<AdmissionDesk>(AdmissionDesk::Surroundings{
       [this] { return replica_.View(); },
       [this](std::function<void(const raft::RawNode&)> question) {
@@ -42,7 +42,7 @@ Peers::Peers(Surroundings around)
       },
       replica_.at_start().last, replica_.at_start().term, [this] { return boot_.is_outdated(); }});
   MakeSnapshotSender();
-  MakeSnapshotReceiver(std::move(around.foreign_snapshot));
+  MakeSnapshotReceiver(std::move(deps.foreign_snapshot));
 }
 
 void Peers::MakeTransport(PeerNetwork* network) {
@@ -75,13 +75,13 @@ void Peers::AnnounceOthers() {
 }
 
 void Peers::MakeSnapshotSender() {
-  SnapshotSender::Surroundings around;
-  around.link = [this](raft::NodeId peer) { return transport_->Link(peer); };
-  around.sending = [this](raft::NodeId peer, raft::EntryId last) {
+  SnapshotSender::Surroundings deps;
+  deps.link = [this](raft::NodeId peer) { return transport_->Link(peer); };
+  deps.sending = [this](raft::NodeId peer, raft::EntryId last) {
     replica_.raft_loop().Post(SnapshotSentInput{peer, last.index});
   };
   using Backlog = SnapshotSender::Backlog;
-  around.backlog = [this](raft::EntryId last, std::function<void(Backlog)> done) {
+  deps.backlog = [this](raft::EntryId last, std::function<void(Backlog)> done) {
     replica_.raft_loop().Post(
         LogInput{[last, done = std::move(done)](const storage::LogStore& log) {
           if (last.index.Next() < log.first_index()) return done(Backlog::kReleased);
@@ -91,14 +91,14 @@ void Peers::MakeSnapshotSender() {
           done(is_large ? Backlog::kLarge : Backlog::kSmall);
         }});
   };
-  around.report = [this](raft::NodeId peer, bool installed) {
+  deps.report = [this](raft::NodeId peer, bool installed) {
     replica_.raft_loop().Post(SnapshotReportInput{peer, installed});
   };
-  around.record = [this](raft::NodeId peer) {
+  deps.record = [this](raft::NodeId peer) {
     return transport_->RecordSnapshot(peer, &PeerMeter::snapshots_sent, &common_.clock);
   };
-  around.make = [this](std::string dir,
-                       absl::AnyInvocable<void(absl::StatusOr<SnapshotSender::Made>)> done) {
+  deps.make = [this](std::string dir,
+                     absl::AnyInvocable<void(absl::StatusOr<SnapshotSender::Made>)> done) {
     auto shared = std::make_shared<decltype(done)>(std::move(done));
     const absl::Duration began = common_.clock.Now();
     replica_.apply_loop().MakeSnapshot(
@@ -124,8 +124,7 @@ void Peers::MakeSnapshotSender() {
                               [this, is_limit = options_.Given("snapshot-bandwidth")] {
                                 return !is_limit && storage_.compaction_slowdown() == 1;
                               }},
-      &threads_.peer_loop(), &threads_.files(), storage_.file_system(), identity_,
-      std::move(around));
+      &threads_.peer_loop(), &threads_.files(), storage_.file_system(), identity_, std::move(deps));
 }
 
 void Peers::MakeSnapshotReceiver(std::function<void()> foreign_snapshot) {
@@ -168,18 +167,18 @@ void Peers::MakeMembership() {
   options.request_timeout = absl::Seconds(5) + 2 * options.election_timeout;
   options.rules.strict = options_.strict_reconfig_check;
   options.rules.learners_max = static_cast<std::size_t>(options_.max_learners);
-  Membership::Surroundings around;
-  around.facts = &replica_.facts();
-  around.proposals = &replica_.proposals();
-  around.reader = &replica_.reads();
-  around.clock = &common_.clock;
-  around.readiness = [this] { return replica_.peer_readiness(); };
-  around.post = [this](RaftInput input) { replica_.raft_loop().Post(std::move(input)); };
-  around.ask = [this](raft::NodeId leader, const stelepb::Command& change, absl::Duration timeout,
-                      Membership::Surroundings::Answer answer) {
+  Membership::Surroundings deps;
+  deps.facts = &replica_.facts();
+  deps.proposals = &replica_.proposals();
+  deps.reader = &replica_.reads();
+  deps.clock = &common_.clock;
+  deps.readiness = [this] { return replica_.peer_readiness(); };
+  deps.post = [this](RaftInput input) { replica_.raft_loop().Post(std::move(input)); };
+  deps.ask = [this](raft::NodeId leader, const stelepb::Command& change, absl::Duration timeout,
+                    Membership::Surroundings::Answer answer) {
     transport_->AskChange(leader, change, timeout, std::move(answer));
   };
-  membership_ = std::make_unique<Membership>(&threads_.peer_loop(), options, std::move(around));
+  membership_ = std::make_unique<Membership>(&threads_.peer_loop(), options, std::move(deps));
   OnMembersChanged();
 }
 

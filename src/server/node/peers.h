@@ -28,7 +28,7 @@ namespace stele::server {
 class Peers {
  public:
   // All outlive this object.
-  struct Surroundings {
+  struct Dependencies {
     const Common* common;
     PeerNetwork* network;
     Lifecycle* lifecycle;
@@ -41,7 +41,7 @@ class Peers {
   };
 
   // Before the replica is connected, which needs transport().
-  explicit Peers(Surroundings around);
+  explicit Peers(Dependencies deps);
   // These two after that.
   void MakeMembership();
   void MakeMethods(StateWatch* state_watch);

@@ -18,7 +18,7 @@ namespace stele::server {
 class PodWatch {
  public:
   // All outlive this object.
-  struct Surroundings {
+  struct Dependencies {
     const Options* options;
     BlockingReplica replica;
     Peers* peers;
@@ -26,13 +26,13 @@ class PodWatch {
     Lifecycle* lifecycle;
   };
 
-  explicit PodWatch(const Surroundings& around);
+  explicit PodWatch(const Dependencies& deps);
 
  private:
   absl::Status RunOnce();
   std::vector<std::string> PodsOutOfTouch(const std::vector<stelepb::MemberRecord>& members);
 
-  const Surroundings around_;
+  const Dependencies deps_;
   std::map<std::uint64_t, std::uint64_t> disconnects_;  // by member, at the last run
   RepeatingTask task_;
 };

@@ -154,14 +154,14 @@ ApplyStage::Options Replica::StageOptions() const {
 }
 
 void Replica::MakeStage(LeaseForwarder* forwarder) {
-  ApplyStage::Surroundings around;
-  around.store = storage_.store();
-  around.clock = &common_.clock;
-  around.proposals = proposals_.get();
-  around.reads = reads_.get();
-  around.forwarder = forwarder;
-  around.raft_term = [this] { return raft_term(); };
-  around.random = [generator = std::make_shared<std::mt19937_64>(common_.host.RandomBits())] {
+  ApplyStage::Dependencies deps;
+  deps.store = storage_.store();
+  deps.clock = &common_.clock;
+  deps.proposals = proposals_.get();
+  deps.reads = reads_.get();
+  deps.forwarder = forwarder;
+  deps.raft_term = [this] { return raft_term(); };
+  deps.random = [generator = std::make_shared<std::mt19937_64>(common_.host.RandomBits())] {
     return std::uniform_real_distribution<double>(0, 1)(*generator);
   };
   ApplyStage::Outputs outputs;
@@ -176,7 +176,7 @@ void Replica::MakeStage(LeaseForwarder* forwarder) {
   outputs.compacted = outputs_.compacted;
   outputs.store_failed = outputs_.store_failed;
   outputs.wake_watch = outputs_.wake_watch;
-  stage_ = std::make_unique<ApplyStage>(StageOptions(), std::move(around), std::move(outputs));
+  stage_ = std::make_unique<ApplyStage>(StageOptions(), std::move(deps), std::move(outputs));
 }
 
 Readiness Replica::readiness() const {

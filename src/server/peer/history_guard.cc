@@ -22,13 +22,13 @@ absl::Status OtherHistoryError() {
   return absl::FailedPreconditionError("history conflict: it has another history than this member");
 }
 
-HistoryGuard::HistoryGuard(Surroundings surroundings) : around_(std::move(surroundings)) {}
+HistoryGuard::HistoryGuard(Dependencies surroundings) : deps_(std::move(surroundings)) {}
 
 std::string HistoryGuard::Introduction() const {
   stelepb::Introduction introduction;
-  *introduction.mutable_history() = around_.history();
-  introduction.set_leader(around_.leader().value);
-  introduction.set_restored(around_.restored);
+  *introduction.mutable_history() = deps_.history();
+  introduction.set_leader(deps_.leader().value);
+  introduction.set_restored(deps_.restored);
   return absl::Base64Escape(introduction.SerializeAsString());
 }
 
@@ -41,8 +41,7 @@ absl::Status HistoryGuard::CheckCaller(Caller caller) {
   }
   if (!introduction.has_history()) return absl::OkStatus();
   // A member of another cluster is refused anyway. It is reported only if both sides hold data.
-  if (!caller.same_cluster_id &&
-      (introduction.history().id() == 0 || around_.history().id() == 0)) {
+  if (!caller.same_cluster_id && (introduction.history().id() == 0 || deps_.history().id() == 0)) {
     return absl::OkStatus();
   }
   const raft::NodeId leader{introduction.leader()};
@@ -50,19 +49,19 @@ absl::Status HistoryGuard::CheckCaller(Caller caller) {
       introduction.history(),
       {.peer = caller.id,
        .peer_urls = std::move(caller.peer_urls),
-       .has_leader = leader != raft::kNoNode && leader != around_.self,
+       .has_leader = leader != raft::kNoNode && leader != deps_.self,
        .same_cluster_id = caller.same_cluster_id,
-       .is_accident = caller.same_cluster_id || (!around_.restored && !introduction.restored())});
+       .is_accident = caller.same_cluster_id || (!deps_.restored && !introduction.restored())});
 }
 
 absl::Status HistoryGuard::Check(const stelepb::History& theirs, HistoryConflict peer) {
-  const stelepb::History own = around_.history();
+  const stelepb::History own = deps_.history();
   if (!storage::Diverged(own, theirs) || PlantedIgnoringOfHistories()) {
     Forget(peer.peer);
     return absl::OkStatus();
   }
   peer.revision = theirs.revision();
-  peer.seen_at = around_.clock->Now();
+  peer.seen_at = deps_.clock->Now();
   if (Remember(peer)) {
     spdlog::error(
         "{}. Nothing is exchanged with that member. It may hold the only copy of older data: read "
@@ -92,7 +91,7 @@ void HistoryGuard::Forget(raft::NodeId peer) {
 }
 
 void HistoryGuard::Expire(const std::set<raft::NodeId>& absent) {
-  const absl::Duration now = around_.clock->Now();
+  const absl::Duration now = deps_.clock->Now();
   const std::lock_guard lock(mutex_);
   std::erase_if(entries_, [&](const auto& each) {
     return !absent.contains(each.first) && now - each.second.conflict.seen_at > kForgetAfter;
@@ -109,12 +108,12 @@ std::vector<HistoryConflict> HistoryGuard::conflicts() const {
 }
 
 std::string HistoryGuard::Describe() const {
-  return DescribeConflicts(SideOf(around_.history()), conflicts());
+  return DescribeConflicts(SideOf(deps_.history()), conflicts());
 }
 
 OwnSide HistoryGuard::SideOf(const stelepb::History& own) const {
-  const std::uint64_t last = std::max(around_.last_index().value, own.index());
-  return {own.revision(), last - own.index(), around_.restored};
+  const std::uint64_t last = std::max(deps_.last_index().value, own.index());
+  return {own.revision(), last - own.index(), deps_.restored};
 }
 
 }  // namespace stele::server

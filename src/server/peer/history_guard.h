@@ -24,7 +24,7 @@ absl::Status OtherHistoryError();
 
 class HistoryGuard {
  public:
-  struct Surroundings {
+  struct Dependencies {
     raft::NodeId self;
     bool restored = false;  // the cluster began with a backup or with --force-new-cluster
     const Clock* clock = nullptr;
@@ -39,7 +39,7 @@ class HistoryGuard {
     std::string introduction;  // empty if its release sends none
   };
 
-  explicit HistoryGuard(Surroundings surroundings);
+  explicit HistoryGuard(Dependencies surroundings);
 
   // What this member sends as metadata when it opens a stream to another one.
   std::string Introduction() const;
@@ -69,7 +69,7 @@ class HistoryGuard {
   void Forget(raft::NodeId peer);
   OwnSide SideOf(const stelepb::History& own) const;
 
-  const Surroundings around_;
+  const Dependencies deps_;
   mutable std::mutex mutex_;
   std::map<raft::NodeId, Entry> entries_;  // guarded by mutex_
   std::atomic<std::size_t> count_ = 0;

@@ -123,7 +123,7 @@ class QuotaGate::ObservedCall final : public ForwardingCall {
       : ForwardingCall(call),
         gate_(std::move(gate)),
         user_(std::move(user)),
-        began_(gate_->around_.now()) {
+        began_(gate_->deps_.now()) {
     set_caller(call->caller());
   }
   ~ObservedCall() override { Tell(absl::CancelledError()); }
@@ -142,8 +142,8 @@ class QuotaGate::ObservedCall final : public ForwardingCall {
   std::atomic<bool> has_told_ = false;
 };
 
-QuotaGate::QuotaGate(Surroundings around)
-    : around_(std::move(around)), state_(std::make_unique<State>()) {}
+QuotaGate::QuotaGate(Dependencies deps)
+    : deps_(std::move(deps)), state_(std::make_unique<State>()) {}
 
 QuotaGate::~QuotaGate() = default;
 
@@ -180,23 +180,23 @@ void QuotaGate::Admit(std::shared_ptr<Call> call, const google::protobuf::Messag
     std::vector<Charge> charges;
     const std::lock_guard lock(mutex_);
     for (auto& [setting, quota] : state_->quotas) AddCharges(cost, user, &quota, &charges);
-    delay = Pay(charges, around_.now());
+    delay = Pay(charges, deps_.now());
   }
   // A write that cannot step aside would hold up the reads and lease renewals of all clients.
   if (delay.ok() && delays_writes() && !cost.puts.empty() && aside_bytes_ <= kAsideBytesMax) {
-    delay = std::max(*delay, absl::Milliseconds(around_.write_delay_ms->load()));
+    delay = std::max(*delay, absl::Milliseconds(deps_.write_delay_ms->load()));
   }
   if (delay.ok() && *delay == absl::ZeroDuration()) {
     return cost.is_write ? TakeTurn(std::move(call), bytes, std::move(serve))
                          : serve(std::move(call));
   }
-  around_.after(delay.value_or(kRateDelayMax),
-                [self = shared_from_this(), call, bytes, aside = StepAside(*call, bytes),
-                 refusal = delay.status(), is_write = cost.is_write,
-                 serve = std::make_shared<Serve>(delay.ok() ? std::move(serve) : nullptr)] {
-                  if (!refusal.ok() || call->ended()) return call->Finish(refusal);
-                  is_write ? self->TakeTurn(call, bytes, std::move(*serve)) : (*serve)(call);
-                });
+  deps_.after(delay.value_or(kRateDelayMax),
+              [self = shared_from_this(), call, bytes, aside = StepAside(*call, bytes),
+               refusal = delay.status(), is_write = cost.is_write,
+               serve = std::make_shared<Serve>(delay.ok() ? std::move(serve) : nullptr)] {
+                if (!refusal.ok() || call->ended()) return call->Finish(refusal);
+                is_write ? self->TakeTurn(call, bytes, std::move(*serve)) : (*serve)(call);
+              });
 }
 
 std::shared_ptr<void> QuotaGate::StepAside(Call& call, std::size_t bytes) {
@@ -222,7 +222,7 @@ void QuotaGate::TakeTurn(std::shared_ptr<Call> call, std::size_t bytes, Serve se
     if (!call->ended()) serve(observed);
   };
   std::vector<UserTurns::Write> started =
-      state_->turns.Offer(caller->user(), std::move(write), around_.now());
+      state_->turns.Offer(caller->user(), std::move(write), deps_.now());
   lock.unlock();
   StartWrites(std::move(started));
 }
@@ -230,7 +230,7 @@ void QuotaGate::TakeTurn(std::shared_ptr<Call> call, std::size_t bytes, Serve se
 void QuotaGate::OnEnd(const absl::Status& status, const std::string* user, absl::Duration began) {
   const std::string refusing = status.ok() ? "" : storage::RefusingQuota(status);
   if (user == nullptr && refusing.empty()) return;
-  const absl::Duration now = around_.now();
+  const absl::Duration now = deps_.now();
   std::unique_lock lock(mutex_);
   if (const auto quota = state_->quotas.find(refusing); quota != state_->quotas.end()) {
     quota->second.NoteExcess(status, now);
@@ -253,7 +253,7 @@ absl::StatusOr<Call::CallerPtr> QuotaGate::AdmitWatch(const Call::CallerPtr& cal
     if (most > 0 && watches >= most) {
       const absl::Status error =
           storage::QuotaExceededError(true, user, absl::StrCat(most, " watches on each member"));
-      quota->second.NoteExcess(error, around_.now());
+      quota->second.NoteExcess(error, deps_.now());
       if (!quota->second.limits.warn_only()) return error;
     }
     ++watches;
@@ -272,7 +272,7 @@ std::vector<stelepb::QuotaUse> QuotaGate::Use(const storage::ReadView& view) {
     if (quota == state_->quotas.end()) continue;
     use.set_refusals(quota->second.refusals);
     use.set_warnings(quota->second.warnings);
-    use.set_is_refusing(around_.now() - quota->second.refused_at < kRefusingFor);
+    use.set_is_refusing(deps_.now() - quota->second.refused_at < kRefusingFor);
     const auto watches = state_->watches.find(use.name());
     if (use.is_user() && watches != state_->watches.end()) use.set_watches(watches->second);
   }

@@ -27,7 +27,7 @@ namespace stele::server {
 // Thread-safe. Calls and watches keep it alive.
 class QuotaGate : public std::enable_shared_from_this<QuotaGate> {
  public:
-  struct Surroundings {
+  struct Dependencies {
     std::function<absl::Duration()> now;
     std::function<void(absl::Duration, std::function<void()>)> after;
     // How long puts must wait for the watchers. May be null; outlives the calls.
@@ -36,7 +36,7 @@ class QuotaGate : public std::enable_shared_from_this<QuotaGate> {
   // Gets the call to answer, which may stand in for the one that was admitted.
   using Serve = absl::AnyInvocable<void(std::shared_ptr<Call>)>;
 
-  explicit QuotaGate(Surroundings around);
+  explicit QuotaGate(Dependencies deps);
   ~QuotaGate();
   QuotaGate(const QuotaGate&) = delete;
   QuotaGate& operator=(const QuotaGate&) = delete;
@@ -44,7 +44,7 @@ class QuotaGate : public std::enable_shared_from_this<QuotaGate> {
   void OnSettings(const storage::ReadView& view);
   bool has_quotas() const { return has_quotas_.load(std::memory_order_relaxed); }
   bool delays_writes() const {
-    return around_.write_delay_ms != nullptr && *around_.write_delay_ms > 0;
+    return deps_.write_delay_ms != nullptr && *deps_.write_delay_ms > 0;
   }
 
   // Calls `serve` now or later, or refuses the call. `serve` owns `request`.
@@ -66,7 +66,7 @@ class QuotaGate : public std::enable_shared_from_this<QuotaGate> {
   void TakeTurn(std::shared_ptr<Call> call, std::size_t bytes, Serve serve);
   void OnEnd(const absl::Status& status, const std::string* user, absl::Duration began);
 
-  const Surroundings around_;
+  const Dependencies deps_;
   std::atomic<bool> has_quotas_ = false;
   std::atomic<std::size_t> aside_bytes_ = 0;
   std::mutex mutex_;

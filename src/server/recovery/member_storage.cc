@@ -35,19 +35,19 @@ absl::Status ApplyAll(Disk* disk, const storage::LogStore& log, const std::strin
 
 }  // namespace
 
-MemberStorage::MemberStorage(const Surroundings& around, Outputs outputs)
-    : options_(*around.options),
-      memory_budget_(*around.memory_budget),
-      host_(*around.host),
-      disk_(*around.disk),
+MemberStorage::MemberStorage(const Dependencies& deps, Outputs outputs)
+    : options_(*deps.options),
+      memory_budget_(*deps.memory_budget),
+      host_(*deps.host),
+      disk_(*deps.disk),
       file_system_(*disk_.files()),
-      data_dir_(*around.data_dir),
-      lifecycle_(*around.lifecycle),
-      boot_(*around.boot),
-      begin_(around.begin),
+      data_dir_(*deps.data_dir),
+      lifecycle_(*deps.lifecycle),
+      boot_(*deps.boot),
+      begin_(deps.begin),
       outputs_(std::move(outputs)),
-      kept_data_(around.disk, around.data_dir),
-      wal_location_(options_, around.disk, around.data_dir) {}
+      kept_data_(deps.disk, deps.data_dir),
+      wal_location_(options_, deps.disk, deps.data_dir) {}
 
 absl::Status MemberStorage::WatchDisk(const std::function<bool()>& give_up) {
   disk_space_ = std::make_unique<DiskSpace>(

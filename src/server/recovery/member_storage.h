@@ -33,7 +33,7 @@ class MemberStorage {
   using Begin = std::function<absl::StatusOr<BootstrapPlan>()>;
 
   // All outlive this object.
-  struct Surroundings {
+  struct Dependencies {
     const Options* options;
     const MemoryBudget* memory_budget;
     Host* host;
@@ -50,7 +50,7 @@ class MemberStorage {
     std::function<void(DiskSpace::Level)> disk_level;
   };
 
-  MemberStorage(const Surroundings& around, Outputs outputs);
+  MemberStorage(const Dependencies& deps, Outputs outputs);
 
   // Before anything else is opened: if the disk is full, the start needs the reserve, and if that
   // is used up, it needs space.

@@ -31,14 +31,14 @@ bool HasOthers(const stelepb::BootRecord& record) {
 
 }  // namespace
 
-Repair::Repair(Surroundings around)
-    : options_(*around.options),
-      host_(*around.host),
-      network_(around.network),
-      lifecycle_(*around.lifecycle),
-      boot_(*around.boot),
-      storage_(*around.storage),
-      step_down_(std::move(around.step_down)) {}
+Repair::Repair(Dependencies deps)
+    : options_(*deps.options),
+      host_(*deps.host),
+      network_(deps.network),
+      lifecycle_(*deps.lifecycle),
+      boot_(*deps.boot),
+      storage_(*deps.storage),
+      step_down_(std::move(deps.step_down)) {}
 
 absl::Status Repair::RecoverOrHeal(bool forces, const std::function<bool()>& give_up) {
   absl::Status status = storage_.Recover();

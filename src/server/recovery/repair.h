@@ -17,7 +17,7 @@ namespace stele::server {
 class Repair {
  public:
   // All outlive this object.
-  struct Surroundings {
+  struct Dependencies {
     const Options* options;
     Host* host;
     PeerNetwork* network;
@@ -28,7 +28,7 @@ class Repair {
     std::function<void()> step_down;
   };
 
-  explicit Repair(Surroundings around);
+  explicit Repair(Dependencies deps);
 
   // Recovers the log and the store. If they are damaged, it first has this member replaced, which
   // waits for the others. Of the thread that starts the node, as is ConcludeRepair.

@@ -30,7 +30,7 @@ const stelepb::MemberRecord* EntryAtOwnUrls(const Options& options, const auto& 
 }
 
 // With --initial-cluster-state existing, only a cluster that fits the list counts.
-Survey AskListedMember(const Options& options, const std::string& url, PeerNetwork* network) {
+PeerReport AskListedMember(const Options& options, const std::string& url, PeerNetwork* network) {
   const auto cluster = FetchMembers({url}, network, kListedJoinTimeout);
   if (!cluster.ok()) return {PeerAnswer::kSilent, std::string(cluster.status().message())};
   const absl::StatusOr<JoinPlan> plan = MatchMembers(options, *cluster);
@@ -87,41 +87,41 @@ absl::StatusOr<BootstrapPlan> Bootstrapper::Repeat(
   }
 }
 
-Survey Bootstrapper::Ask(const std::string& url) const {
+PeerReport Bootstrapper::Ask(const std::string& url) const {
   if (context_.discovery == Discovery::kNewList) {
-    Surveyor self = {options_, {}};
+    AskingMember self = {options_, {}};
     self.own.set_cluster_id(PlanBootstrap(options_).identity.cluster_id);
-    return SurveyPeers(self, {url}, context_.network);
+    return AskPeers(self, {url}, context_.network);
   }
   if (context_.discovery == Discovery::kExistingList) {
     return AskListedMember(options_, url, context_.network);
   }
-  Survey survey = FindLeader({url}, context_.network);
+  PeerReport report = FindLeader({url}, context_.network);
   // A member publishes its name when it first runs, so an entry with a name once had data.
-  const stelepb::MemberRecord* const own = EntryAtOwnUrls(options_, survey.cluster.members());
+  const stelepb::MemberRecord* const own = EntryAtOwnUrls(options_, report.cluster.members());
   if (own != nullptr && !own->name().empty()) {
-    survey.answer = PeerAnswer::kKnowsSelf;
+    report.answer = PeerAnswer::kKnowsSelf;
   }
-  return survey;
+  return report;
 }
 
 absl::StatusOr<BootstrapPlan> Bootstrapper::Attempt(const std::function<bool()>& give_up) {
-  Survey survey;
+  PeerReport report;
   for (const std::string& url : OtherInitialUrls(options_)) {
     if (give_up()) return absl::CancelledError("asked to stop");
-    if (survey.answer < PeerAnswer::kLeader) survey.Add(Ask(url));
+    if (report.answer < PeerAnswer::kLeader) report.Add(Ask(url));
   }
   const RefusalRecord record = Record();
-  const Survey recorded = record.Read();
+  const PeerReport recorded = record.Read();
   const StartPlan plan = PlanStart({.discovery = context_.discovery,
                                     .is_first = OwnOrdinal(options_) == 0U,
                                     .recorded = recorded.answer,
-                                    .others = survey.answer,
+                                    .others = report.answer,
                                     .has_etcd_name = options_.has_etcd_name});
-  if (plan.step == StartStep::kJoin) return Join(survey);
+  if (plan.step == StartStep::kJoin) return Join(report);
   if (plan.step == StartStep::kRepair) {
-    context_.boot->set_cluster_id(survey.cluster.cluster_id());
-    return FindLostSelf({survey.cluster.members().begin(), survey.cluster.members().end()});
+    context_.boot->set_cluster_id(report.cluster.cluster_id());
+    return FindLostSelf({report.cluster.members().begin(), report.cluster.members().end()});
   }
   if (plan.step == StartStep::kFound) {
     if (recorded.answer != PeerAnswer::kEmpty) context_.files->Remove(record.path()).IgnoreError();
@@ -132,19 +132,19 @@ absl::StatusOr<BootstrapPlan> Bootstrapper::Attempt(const std::function<bool()>&
                         fmt::format("{:x}", context_.host->RandomId()), "");
   }
   if (plan.obstacle == StartObstacle::kOtherCluster) {
-    if (survey.details != recorded.details) record.Write(survey);
-    survey.Add(recorded);
-  } else if (plan.obstacle == StartObstacle::kNotAdded && survey.answer <= PeerAnswer::kSilent) {
-    survey.details = "--initial-cluster: cannot fetch cluster info from peer urls: " +
-                     (survey.details.empty() ? "no other member is named" : survey.details);
+    if (report.details != recorded.details) record.Write(report);
+    report.Add(recorded);
+  } else if (plan.obstacle == StartObstacle::kNotAdded && report.answer <= PeerAnswer::kSilent) {
+    report.details = "--initial-cluster: cannot fetch cluster info from peer urls: " +
+                     (report.details.empty() ? "no other member is named" : report.details);
   }
-  const std::string text = Explain(plan.obstacle, survey.details, options_, {}, record.path());
+  const std::string text = Explain(plan.obstacle, report.details, options_, {}, record.path());
   return plan.step == StartStep::kWait ? absl::UnavailableError(text)
                                        : absl::FailedPreconditionError(text);
 }
 
-absl::StatusOr<BootstrapPlan> Bootstrapper::Join(const Survey& survey) {
-  stelepb::MemberList cluster = survey.cluster;
+absl::StatusOr<BootstrapPlan> Bootstrapper::Join(const PeerReport& report) {
+  stelepb::MemberList cluster = report.cluster;
   if (EntryAtOwnUrls(options_, cluster.members()) == nullptr) {
     stelepb::Command change;
     stelepb::MemberRecord* const self = change.mutable_member_add()->mutable_member();
@@ -155,9 +155,9 @@ absl::StatusOr<BootstrapPlan> Bootstrapper::Join(const Survey& survey) {
     // Only the leader takes the request.
     std::vector<std::string> urls =
         UrlsOfOthers({cluster.members().begin(), cluster.members().end()}, raft::kNoNode);
-    std::erase(urls, survey.url);
-    urls.insert(urls.begin(), survey.url);
-    Survey refusals;
+    std::erase(urls, report.url);
+    urls.insert(urls.begin(), report.url);
+    PeerReport refusals;
     const auto adds = [&](const std::string& url) {
       const absl::Status status =
           AskMemberChange(url, context_.network, cluster.cluster_id(), change, kAddTimeout);
@@ -169,7 +169,7 @@ absl::StatusOr<BootstrapPlan> Bootstrapper::Join(const Survey& survey) {
     }
     *cluster.add_members() = *self;
   }
-  spdlog::info("joining cluster {:x} through {}", cluster.cluster_id(), survey.url);
+  spdlog::info("joining cluster {:x} through {}", cluster.cluster_id(), report.url);
   absl::StatusOr<JoinPlan> join =
       PlanJoinOf(cluster, {EntryAtOwnUrls(options_, cluster.members())->id()});
   if (!join.ok()) return join.status();

@@ -36,8 +36,8 @@ class Bootstrapper {
   absl::StatusOr<BootstrapPlan> Repeat(const std::function<bool()>& give_up,
                                        const std::function<absl::Status()>& before_pause);
   RefusalRecord Record() const;
-  Survey Ask(const std::string& url) const;
-  absl::StatusOr<BootstrapPlan> Join(const Survey& survey);
+  PeerReport Ask(const std::string& url) const;
+  absl::StatusOr<BootstrapPlan> Join(const PeerReport& report);
 
   const StartContext& context_;
   const Options& options_;

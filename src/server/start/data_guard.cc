@@ -67,12 +67,12 @@ bool DataGuard::Forces() const {
 }
 
 absl::Status DataGuard::CheckOwnData() const {
-  const Surveyor self = Self(Quorum::kNone);
+  const AskingMember self = Self(Quorum::kNone);
   const auto recall = [this](PeerAnswer answer) {
     return RefusalRecord(context_.files, context_.data_dir->member(), answer, storage_.identity())
         .Read();
   };
-  Survey recorded = recall(PeerAnswer::kSuccessor);
+  PeerReport recorded = recall(PeerAnswer::kSuccessor);
   if (self.is_restored_alone) recorded.Add(recall(PeerAnswer::kTwin));
   const BootState::Members members = context_.boot->members();
   if (const stelepb::MemberRecord* const own =
@@ -82,7 +82,7 @@ absl::Status DataGuard::CheckOwnData() const {
     }
     // A single member does not talk to its former cluster, so a copy of it is harmless.
     if (members.size() > 1) {
-      const Survey former = SurveyPeers(self, PeerUrlsOf(*own), context_.network);
+      const PeerReport former = AskPeers(self, PeerUrlsOf(*own), context_.network);
       if (former.answer == PeerAnswer::kOriginal) return Judge({.others = former.answer}, former);
       recorded.Add(recall(PeerAnswer::kOriginal));
     }
@@ -103,17 +103,17 @@ absl::Status DataGuard::CheckOthers(Quorum quorum) const {
 }
 
 absl::Status DataGuard::CheckHosts(const std::vector<std::string>& urls, Quorum quorum) const {
-  const Surveyor self = Self(quorum);
+  const AskingMember self = Self(quorum);
   for (const std::string& url : urls) {
-    const Survey survey = SurveyPeers(self, {url}, context_.network);
+    const PeerReport report = AskPeers(self, {url}, context_.network);
     // If two members have exchanged their addresses, this one finds itself as the original.
-    if (survey.answer < PeerAnswer::kOtherCluster || survey.answer == PeerAnswer::kOriginal) {
+    if (report.answer < PeerAnswer::kOtherCluster || report.answer == PeerAnswer::kOriginal) {
       continue;
     }
-    absl::Status status = Judge({.quorum = quorum, .others = survey.answer}, survey);
+    absl::Status status = Judge({.quorum = quorum, .others = report.answer}, report);
     if (!status.ok()) return status;
     if (quorum != Quorum::kNone) continue;
-    const stelepb::MemberList& other = survey.cluster;
+    const stelepb::MemberList& other = report.cluster;
     spdlog::warn(
         "{}: the member at {} belongs to another cluster, {:x}, at revision {}, and this member is "
         "at revision {}. {}",
@@ -124,8 +124,8 @@ absl::Status DataGuard::CheckHosts(const std::vector<std::string>& urls, Quorum 
   return absl::OkStatus();
 }
 
-Surveyor DataGuard::Self(Quorum quorum) const {
-  Surveyor self = {
+AskingMember DataGuard::Self(Quorum quorum) const {
+  AskingMember self = {
       options_,
       {},
       quorum == Quorum::kLeader,
@@ -140,7 +140,7 @@ Surveyor DataGuard::Self(Quorum quorum) const {
   return self;
 }
 
-absl::Status DataGuard::Judge(StartFacts facts, const Survey& evidence) const {
+absl::Status DataGuard::Judge(StartFacts facts, const PeerReport& evidence) const {
   facts.discovery = context_.discovery;
   facts.has_data = true;
   const StartPlan plan = PlanStart(facts);

@@ -7,7 +7,7 @@
 
 #include "absl/status/status.h"
 #include "src/server/recovery/member_storage.h"
-#include "src/server/start/peer_survey.h"
+#include "src/server/start/peer_report.h"
 #include "src/server/start/start_context.h"
 
 namespace stele::server {
@@ -30,8 +30,8 @@ class DataGuard {
   absl::Status CheckHosts(const std::vector<std::string>& urls, Quorum quorum) const;
 
  private:
-  Surveyor Self(Quorum quorum) const;
-  absl::Status Judge(StartFacts facts, const Survey& evidence) const;
+  AskingMember Self(Quorum quorum) const;
+  absl::Status Judge(StartFacts facts, const PeerReport& evidence) const;
 
   const StartContext& context_;
   const Options& options_;

@@ -80,15 +80,15 @@ RefusalRecord::RefusalRecord(storage::FileSystem* fs, std::string member_dir, Pe
       answer_(answer),
       name_(RecordName(answer, identity)) {}
 
-Survey RefusalRecord::Read() const {
+PeerReport RefusalRecord::Read() const {
   if (!fs_->Exists(path())) return {};
   const std::string text = fs_->ReadAll(path()).value_or("an earlier start was refused");
   return {answer_, text.substr(0, text.find('\n'))};
 }
 
-void RefusalRecord::Write(const Survey& survey) const {
-  if (survey.answer == answer_ &&
-      !storage::ReplaceFile(fs_, directory_, name_, survey.details + "\n").ok()) {
+void RefusalRecord::Write(const PeerReport& report) const {
+  if (report.answer == answer_ &&
+      !storage::ReplaceFile(fs_, directory_, name_, report.details + "\n").ok()) {
     spdlog::warn("cannot write {}; disable this member's service", path());
   }
 }

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "src/server/recovery/advice.h"
-#include "src/server/start/peer_survey.h"
+#include "src/server/start/peer_report.h"
 #include "src/storage/file_system.h"
 
 namespace stele::server {
@@ -21,9 +21,9 @@ class RefusalRecord {
                 const PeerIdentity& identity);
 
   // Returns the recorded answer, or kEmpty if there is no record.
-  Survey Read() const;
-  // Records the survey if it has the answer that this record is for.
-  void Write(const Survey& survey) const;
+  PeerReport Read() const;
+  // Records the report if it has the answer that this record is for.
+  void Write(const PeerReport& report) const;
   std::string path() const { return directory_ + "/" + name_; }
 
  private:

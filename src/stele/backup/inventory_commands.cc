@@ -35,7 +35,7 @@ class ListArchivesCommand {
       return std::tuple(each.family(), each.generation());
     });
     const auto standings = inventory->lineage.Standings();
-    std::vector<text::Words> rows = {
+    std::vector<text::Strings> rows = {
         {"ARCHIVE", "STATE", "REVISIONS", "FROM", "TO", "CAS", "ORIGIN"}};
     text::Json all = text::Json::array();
     for (const archive::Origin& origin : origins) {

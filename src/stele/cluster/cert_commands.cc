@@ -205,7 +205,7 @@ class CertStatusCommand {
     }
     // Scripts may take the state for the last column.
     if (!lists_ids_ && !lists_revoked_ && !cli::OutputIsTerminal()) {
-      for (text::Words& row : rows_) row.pop_back();
+      for (text::Strings& row : rows_) row.pop_back();
     }
     return cli::PrintListing(session, rows_, json_);
   }
@@ -243,7 +243,7 @@ class CertStatusCommand {
         {{"kind", kind}, {"name", name}, {"expires_ms", expires_ms}, {"state", state}, {"id", id}});
   }
 
-  std::vector<text::Words> rows_ = {{"KIND", "NAME", "EXPIRES", "STATE", "ID"}};
+  std::vector<text::Strings> rows_ = {{"KIND", "NAME", "EXPIRES", "STATE", "ID"}};
   bool lists_revoked_ = false;
   bool lists_ids_ = false;
   text::Json json_ = text::Json::array();

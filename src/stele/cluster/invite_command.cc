@@ -35,7 +35,7 @@ absl::Status PrepareAgentRole(const client::Caller& caller) {
   absl::Status status;
   if (!role.ok()) status = client.RoleAdd(pki::kAgentRole, caller.options).status();
   for (const std::string& prefix :
-       {std::string(fleet::kRoot), fleet::ServicePrefix(fleet::kDefaultDomain)}) {
+       {std::string(fleet::kRoot), stele::ServicePrefix(stele::kDefaultDomain)}) {
     if (!status.ok()) break;
     status = client
                  .RoleGrantPermission(pki::kAgentRole, authpb::Permission::READWRITE,

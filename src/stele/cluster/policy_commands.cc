@@ -139,7 +139,7 @@ class ShowCommand {
     for (const stelepb::Setting& each : settings->settings()) values[each.name()] = each.value();
     ClusterPolicy policy;
     if (!policy.ParseFromString(values[pki::kPolicySetting])) policy.Clear();
-    std::vector<text::Words> rows = {{"MEMBER", "ID", "ROLE", "ZONE", "MAY LEAD"}};
+    std::vector<text::Strings> rows = {{"MEMBER", "ID", "ROLE", "ZONE", "MAY LEAD"}};
     text::Json json = {{"voters", policy.voters()},
                        {"replace_after_ms", policy.replace_after_ms()},
                        {"hold_until_ms", policy.hold_until_ms()},

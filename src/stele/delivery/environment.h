@@ -2,14 +2,14 @@
 #pragma once
 
 #include "absl/status/statusor.h"
-#include "src/base/text/words.h"
+#include "src/base/text/strings.h"
 #include "src/stele/delivery/layers.h"
 
 namespace stele::delivery {
 
 struct Environment {
-  text::Words variables;  // NAME=value, sorted by name
-  text::Words left_out;   // the names of variables that decide which code a program runs
+  text::Strings variables;  // NAME=value, sorted by name
+  text::Strings left_out;   // the names of variables that decide which code a program runs
 };
 
 // Of two keys with one VariableName, that of the later layer counts. Fails for what no program

@@ -39,7 +39,7 @@ class Execution {
 
   // Returns when the program has ended, with its exit code.
   absl::Status Run(Replica& replica, const Snapshot& first) {
-    const absl::StatusOr<text::Words> variables = VariablesOf(first);
+    const absl::StatusOr<text::Strings> variables = VariablesOf(first);
     if (!variables.ok()) {
       return cli::Failure(cli::kExitInvalidInput, std::string(variables.status().message()));
     }
@@ -55,7 +55,7 @@ class Execution {
   }
 
  private:
-  absl::StatusOr<text::Words> VariablesOf(const Snapshot& snapshot) {
+  absl::StatusOr<text::Strings> VariablesOf(const Snapshot& snapshot) {
     absl::StatusOr<Environment> environment =
         EnvironmentOf(snapshot.keys, options_.keeps_case, snapshot.layers);
     if (!environment.ok()) return environment.status();
@@ -68,7 +68,7 @@ class Execution {
   }
 
   void Update(const Snapshot& snapshot) {
-    absl::StatusOr<text::Words> variables = VariablesOf(snapshot);
+    absl::StatusOr<text::Strings> variables = VariablesOf(snapshot);
     invalid_ = std::string(variables.status().message());
     if (!variables.ok()) {
       return Log(absl::StrCat("keeping the last configuration: ", variables.status().message()));
@@ -84,8 +84,8 @@ class Execution {
 
   const ExecOptions options_;
   supervisor::Supervisor supervisor_;
-  text::Words variables_;
-  text::Words left_out_;
+  text::Strings variables_;
+  text::Strings left_out_;
   std::string invalid_;  // why the last snapshot gives no environment
 };
 

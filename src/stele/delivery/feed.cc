@@ -83,14 +83,14 @@ absl::StatusOr<Snapshot> Feed::Start() {
   std::vector<std::string> prefixes = options_.prefix;
   prefixes.insert(prefixes.end(), service_prefixes_.begin(), service_prefixes_.end());
   if (!options_.rollout.empty()) prefixes.push_back(RolloutPrefix(options_.rollout));
-  const auto on_changes = [this](const fleet::Changes& /*changes*/) {
+  const auto on_changes = [this](const stele::Changes& /*changes*/) {
     const std::lock_guard lock(mutex_);
     is_stale_ = true;
     changed_.notify_all();
   };
   for (const std::string& prefix : prefixes) {
     followers_.push_back(
-        fleet::FollowPrefix(*caller_.client, prefix, on_changes,
+        stele::FollowPrefix(*caller_.client, prefix, on_changes,
                             [this](const absl::Status& status) { NoteFailure(status); }));
   }
   thread_ = std::thread([this] { Run(); });
@@ -103,7 +103,7 @@ std::optional<Snapshot> Feed::Take() {
 }
 
 absl::StatusOr<Snapshot> Feed::ReadFirst() {
-  if (!options_.domain.empty()) service_prefixes_ = {fleet::ServicePrefix(options_.domain)};
+  if (!options_.domain.empty()) service_prefixes_ = {stele::ServicePrefix(options_.domain)};
   absl::StatusOr<Snapshot> first = Read();
   if (absl::IsPermissionDenied(first.status()) && !options_.services.empty()) {
     service_prefixes_.clear();
@@ -145,15 +145,15 @@ absl::StatusOr<Snapshot> Feed::Read() {
 }
 
 absl::Status Feed::ReadServices(Snapshot& snapshot) {
-  fleet::Changes records = {.is_snapshot = true};
+  stele::Changes records = {.is_snapshot = true};
   for (const std::string& prefix : service_prefixes_) {
-    absl::StatusOr<fleet::Changes> part = ReadPrefix(caller_, prefix, snapshot.revision);
+    absl::StatusOr<stele::Changes> part = ReadPrefix(caller_, prefix, snapshot.revision);
     if (!part.ok()) return part.status();
     snapshot.revision = part->revision;
     std::ranges::move(part->entries, std::back_inserter(records.entries));
   }
-  fleet::Catalog catalog(options_.domain);
-  const text::Words problems = catalog.Apply(records);
+  stele::Catalog catalog(options_.domain);
+  const text::Strings problems = catalog.Apply(records);
   for (const std::string& problem : problems) {
     if (!malformed_.contains(problem)) Log(problem);
   }

@@ -66,9 +66,9 @@ class Feed {
   const client::Caller caller_;
   const FeedOptions options_;
   const Wakeups& wakeups_;
-  text::Words service_prefixes_;
+  text::Strings service_prefixes_;
   std::set<std::string> malformed_;  // the problems of service records that have been logged
-  text::Words empty_prefixes_;       // that have been logged
+  text::Strings empty_prefixes_;     // that have been logged
 
   std::mutex mutex_;  // for the next members
   std::condition_variable changed_;
@@ -78,7 +78,7 @@ class Feed {
   std::optional<Snapshot> newest_;
 
   std::thread thread_;
-  std::vector<std::unique_ptr<fleet::Follower>> followers_;
+  std::vector<std::unique_ptr<stele::Follower>> followers_;
 };
 
 }  // namespace stele::delivery

@@ -14,7 +14,7 @@ std::set<std::string> ListsOf(const text::StringMap& keys) {
   std::set<std::string> lists;
   std::set<std::string> maps;
   for (const auto& [name, value] : keys) {
-    const text::Words parts = absl::StrSplit(name, '/');
+    const text::Strings parts = absl::StrSplit(name, '/');
     std::string folder;
     for (const std::string& part : parts) {
       if (part == "0") lists.insert(folder);

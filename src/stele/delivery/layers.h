@@ -5,7 +5,7 @@
 #include <map>
 #include <string>
 
-#include "src/base/text/words.h"
+#include "src/base/text/strings.h"
 
 namespace stele::delivery {
 

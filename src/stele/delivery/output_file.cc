@@ -65,7 +65,7 @@ absl::StatusOr<OutputFile> OutputFile::At(const std::string& path, std::optional
 bool OutputFile::Holds(const std::string& content) const {
   struct stat file = {};
   return stat(path_.c_str(), &file) == 0 && (!mode_ || mode_ == (file.st_mode & kModeBits)) &&
-         std::cmp_equal(file.st_size, content.size()) && fleet::ContentOf(path_) == content;
+         std::cmp_equal(file.st_size, content.size()) && stele::ContentOf(path_) == content;
 }
 
 absl::StatusOr<fs::path> OutputFile::Stage(const std::string& content, bool keeps_extension) const {
@@ -96,7 +96,7 @@ absl::Status OutputFile::Overwrite(const std::string& content) const {
   const off_t size = std::ssize(content);
   // A full disk must fail before the old content is touched.
   if (!file || (mode_ && fchmod(file.get(), *mode_) != 0) ||
-      (fallocate(file.get(), FALLOC_FL_KEEP_SIZE, 0, size) != 0 &&
+      (fallocate(file.get(), FALLOC_FL_SurroundingsIZE, 0, size) != 0 &&
        (errno == ENOSPC || errno == EDQUOT))) {
     return WriteFailure(path_, errno);
   }
@@ -110,13 +110,13 @@ absl::Status OutputFile::SavePrevious() const {
   const bool exists = access(path_.c_str(), R_OK) == 0;
   if (!exists && errno != ENOENT) return WriteFailure(path_, errno);
   const fs::path copy = Hidden(exists ? kPreviousSuffix : kAbsentSuffix);
-  return ReplaceWholeFile(copy, fleet::ContentOf(path_)) ? absl::OkStatus()
+  return ReplaceWholeFile(copy, stele::ContentOf(path_)) ? absl::OkStatus()
                                                          : WriteFailure(copy, errno);
 }
 
 absl::Status OutputFile::RestorePrevious() const {
   if (IsOwnFile(Hidden(kPreviousSuffix))) {
-    const std::string content = fleet::ContentOf(Hidden(kPreviousSuffix));
+    const std::string content = stele::ContentOf(Hidden(kPreviousSuffix));
     const absl::StatusOr<fs::path> staged = Stage(content);
     if (!staged.ok()) return staged.status();
     absl::Status installed = Install(*staged, content);
@@ -145,13 +145,13 @@ absl::Status OutputFile::MarkReloadDue() const {
 bool OutputFile::IsReloadDue() const {
   return access(Hidden(kReloadSuffix).c_str(), F_OK) == 0 ||
          (is_in_place_ &&
-          fleet::ContentOf(Hidden(kLoadedSuffix)) != Sha256Of(fleet::ContentOf(path_)));
+          stele::ContentOf(Hidden(kLoadedSuffix)) != Sha256Of(stele::ContentOf(path_)));
 }
 
 void OutputFile::ClearReloadDue() const {
   // A failure here only causes another reload.
   std::string draft = Hidden("XXXXXX").string();
-  if (is_in_place_ && WriteDraft(&draft, Sha256Of(fleet::ContentOf(path_)), FileOptions()) &&
+  if (is_in_place_ && WriteDraft(&draft, Sha256Of(stele::ContentOf(path_)), FileOptions()) &&
       std::rename(draft.c_str(), Hidden(kLoadedSuffix).c_str()) != 0) {
     unlink(draft.c_str());
   }

@@ -10,9 +10,9 @@
 
 namespace stele::delivery {
 
-std::string OriginOf(const text::Words& files) {
+std::string OriginOf(const text::Strings& files) {
   std::string digests =
-      Sha256Of(fleet::OwnHostName()) + Sha256Of(fleet::ContentOf("/etc/machine-id"));
+      Sha256Of(stele::OwnHostName()) + Sha256Of(stele::ContentOf("/etc/machine-id"));
   for (const std::string& file : files) digests += Sha256Of(file);
   return absl::BytesToHexString(Sha256Of(digests).substr(0, 16));
 }

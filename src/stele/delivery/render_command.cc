@@ -101,7 +101,7 @@ class RenderCommand {
     if (absl::Status valid = options.Check(); !valid.ok()) return valid;
     absl::StatusOr<std::vector<Target>> targets = ReadTargets(arguments);
     if (!targets.ok()) return targets.status();
-    text::Words files;
+    text::Strings files;
     for (const Target& target : *targets) {
       files.push_back(target.file.given_path());
       options.services.insert(target.source.services().begin(), target.source.services().end());
@@ -117,8 +117,8 @@ class RenderCommand {
     absl::StatusOr<Snapshot> first = replica.Start();
     if (!first.ok()) return first.status();
     if (is_dry_run_) {
-      const absl::StatusOr<text::Words> contents = renderer.Render(*first);
-      for (const std::string& content : contents.value_or(text::Words())) {
+      const absl::StatusOr<text::Strings> contents = renderer.Render(*first);
+      for (const std::string& content : contents.value_or(text::Strings())) {
         cli::Session::Write(content);
       }
       return contents.status();
@@ -162,7 +162,7 @@ class RenderCommand {
     if (!mode_.empty() && (error != std::errc() || *end != '\0' || mode > 0777)) {
       return Usage("--mode must be octal, such as 640");
     }
-    if (const absl::Status valid = fleet::ValidateDnsName(domain_); !valid.ok()) {
+    if (const absl::Status valid = stele::ValidateDnsName(domain_); !valid.ok()) {
       return Usage(absl::StrCat("--domain ", valid.message()));
     }
     const absl::Status usage = Usage("name each template and its file as TEMPLATE:FILE");
@@ -171,7 +171,7 @@ class RenderCommand {
     std::set<std::filesystem::path> templates;
     std::set<std::filesystem::path> files;
     for (const std::string& argument : arguments) {
-      const text::Words paths = absl::StrSplit(argument, ':');
+      const text::Strings paths = absl::StrSplit(argument, ':');
       if (paths.size() != 2 || paths[0].empty() || paths[1].empty()) return usage;
       absl::StatusOr<Template> source = ReadTemplate(paths[0]);
       absl::StatusOr<OutputFile> file = OutputFile::At(
@@ -197,7 +197,7 @@ class RenderCommand {
   FeedOptions feed_;
   Hooks hooks_;
   std::string mode_;
-  std::string domain_ = std::string(fleet::kDefaultDomain);
+  std::string domain_ = std::string(stele::kDefaultDomain);
   std::string program_check_;
   // The program serves while it reloads, so a failure must be noticed soon.
   supervisor::CheckTiming timing_ = {.start_period = absl::ZeroDuration()};

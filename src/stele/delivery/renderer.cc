@@ -40,9 +40,9 @@ std::string Renderer::ConfigIdOf(const Snapshot& snapshot) const {
   return absl::BytesToHexString(Sha256Of(digests).substr(0, 8));
 }
 
-absl::StatusOr<text::Words> Renderer::Render(const Snapshot& snapshot) const {
+absl::StatusOr<text::Strings> Renderer::Render(const Snapshot& snapshot) const {
   const std::string config_id = ConfigIdOf(snapshot);
-  text::Words contents;
+  text::Strings contents;
   for (const Target& target : targets_) {
     absl::StatusOr<std::string> content = target.source.Render(snapshot, config_id);
     if (!content.ok()) return content.status();
@@ -65,7 +65,7 @@ absl::Status Renderer::Deliver(const Snapshot& snapshot) {
   }
   // A crash may have left files in place that were never checked.
   if (absl::Status restored = RestorePrevious(); !restored.ok()) return restored;
-  const absl::StatusOr<text::Words> contents = Render(snapshot);
+  const absl::StatusOr<text::Strings> contents = Render(snapshot);
   const absl::Status written =
       contents.ok() ? Write(*contents, snapshot.revision) : contents.status();
   return written.ok() ? Reload() : written;
@@ -73,10 +73,10 @@ absl::Status Renderer::Deliver(const Snapshot& snapshot) {
 
 // The command is the user's own text. File names are its arguments, and values are not in it.
 absl::Status Renderer::RunHook(const std::string& flag, const std::string& command,
-                               const text::Words& files) const {
-  text::Words words = {"sh", "-c", command, "sh"};
+                               const text::Strings& files) const {
+  text::Strings words = {"sh", "-c", command, "sh"};
   words.insert(words.end(), files.begin(), files.end());
-  absl::Status status = fleet::RunProgram(std::move(words), hooks_.timeout).status();
+  absl::Status status = stele::RunProgram(std::move(words), hooks_.timeout).status();
   if (status.ok()) return status;
   std::string message(status.message());
   // The staged files have other names each time, which would make each failure look new.
@@ -86,7 +86,7 @@ absl::Status Renderer::RunHook(const std::string& flag, const std::string& comma
   return absl::UnknownError(absl::StrCat(flag, " failed: ", text::Printable(message)));
 }
 
-absl::Status Renderer::Write(const text::Words& contents, std::int64_t revision) const {
+absl::Status Renderer::Write(const text::Strings& contents, std::int64_t revision) const {
   std::vector<std::size_t> changed;
   for (std::size_t i = 0; i < targets_.size(); ++i) {
     if (!targets_[i].file.Holds(contents[i])) changed.push_back(i);
@@ -94,7 +94,7 @@ absl::Status Renderer::Write(const text::Words& contents, std::int64_t revision)
   if (changed.empty()) return absl::OkStatus();
   const bool checks_staged = UsesArguments(hooks_.check);
   const bool checks_in_place = !hooks_.check.empty() && !checks_staged;
-  text::Words staged;
+  text::Strings staged;
   const absl::Cleanup remove_staged = [&staged] {
     std::error_code ignored;
     for (const std::string& path : staged) std::filesystem::remove(path, ignored);
@@ -137,8 +137,8 @@ absl::Status Renderer::RestorePrevious() const {
   return status;
 }
 
-text::Words Renderer::Paths() const {
-  text::Words paths;
+text::Strings Renderer::Paths() const {
+  text::Strings paths;
   for (const Target& target : targets_) paths.push_back(target.file.path().string());
   return paths;
 }

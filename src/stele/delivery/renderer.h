@@ -29,7 +29,7 @@ class Renderer {
   // What {{config_id}} prints. It changes with the keys and with the content of the files.
   std::string ConfigIdOf(const Snapshot& snapshot) const;
   // Fails if any template does.
-  absl::StatusOr<text::Words> Render(const Snapshot& snapshot) const;
+  absl::StatusOr<text::Strings> Render(const Snapshot& snapshot) const;
   // May be repeated after a failure.
   absl::Status Deliver(const Snapshot& snapshot);
   // Whether a symbolic link now leads to another file than at the last delivery.
@@ -37,11 +37,11 @@ class Renderer {
 
  private:
   absl::Status RunHook(const std::string& flag, const std::string& command,
-                       const text::Words& files) const;
-  absl::Status Write(const text::Words& contents, std::int64_t revision) const;
+                       const text::Strings& files) const;
+  absl::Status Write(const text::Strings& contents, std::int64_t revision) const;
   absl::Status MarkReloadDue() const;
   absl::Status RestorePrevious() const;
-  text::Words Paths() const;
+  text::Strings Paths() const;
   absl::Status Reload() const;
 
   std::vector<Target> targets_;

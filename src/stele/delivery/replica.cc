@@ -41,7 +41,7 @@ Condition WithoutSecrets(Condition condition, const Configuration& running) {
 }  // namespace
 
 Replica::Replica(const client::Caller& caller, const FeedOptions& options, const Wakeups& wakeups,
-                 const text::Words& files)
+                 const text::Strings& files)
     : caller_{caller.client, {absl::Seconds(2)}},
       options_(options),
       wakeups_(wakeups),

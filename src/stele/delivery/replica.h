@@ -16,7 +16,7 @@ class Replica {
  public:
   // `files` are the absolute paths that the command writes.
   Replica(const client::Caller& caller, const FeedOptions& options, const Wakeups& wakeups,
-          const text::Words& files = {});
+          const text::Strings& files = {});
   // Leaves the roster.
   ~Replica();
 

@@ -42,8 +42,8 @@ Configuration RolloutView::GoodOf(const std::string& group) const {
   return found == good.end() || found->second.is_expired ? Configuration() : found->second;
 }
 
-text::Words RolloutView::LostOf(const std::string& group) const {
-  text::Words lost;
+text::Strings RolloutView::LostOf(const std::string& group) const {
+  text::Strings lost;
   for (const auto& [id, replica] : roster) {
     if (replica.group == group && !replicas.contains(id)) lost.push_back(id);
   }
@@ -231,7 +231,7 @@ std::optional<absl::Status> ResultOf(const RolloutView& view, const std::string&
     }
   }
   if (has_replica && result.ok() && good != digest) return std::nullopt;
-  if (const text::Words lost = view.LostOf(group); !lost.empty()) {
+  if (const text::Strings lost = view.LostOf(group); !lost.empty()) {
     result.Update(
         absl::UnavailableError(absl::StrCat("no contact with ", absl::StrJoin(lost, ", "),
                                             ", which may still run an older configuration")));

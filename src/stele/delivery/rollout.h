@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "src/base/text/words.h"
+#include "src/base/text/strings.h"
 #include "src/stele/delivery/layers.h"
 #include "src/stele/supervisor/decisions.h"
 
@@ -53,7 +53,7 @@ struct RolloutState {
 // What a replica publishes about itself.
 struct ReplicaRecord {
   std::string group = {};
-  text::Words prefixes = {};
+  text::Strings prefixes = {};
   std::string digest = {};
   std::int64_t revision = 0;
   Health health = Health::kStarting;
@@ -79,7 +79,7 @@ struct RolloutView {
     return copy.cluster_id != 0 && copy.cluster_id != cluster_id;
   }
   // The IDs on the roster whose leases have expired. Their programs may still run.
-  text::Words LostOf(const std::string& group) const;
+  text::Strings LostOf(const std::string& group) const;
 };
 
 class ReplicaDecisions {

@@ -22,7 +22,7 @@ enum class Reach : std::uint8_t { kUnread, kOverridden, kDelivered };
 
 Reach ReachOf(const std::string& key, const GroupReport& report,
               const text::StringMap& respellings) {
-  const text::Words& prefixes = report.replicas.begin()->second.prefixes;
+  const text::Strings& prefixes = report.replicas.begin()->second.prefixes;
   Reach reach = Reach::kUnread;
   for (const std::string& prefix : prefixes) {
     if (!key.starts_with(prefix)) continue;
@@ -37,7 +37,7 @@ Reach ReachOf(const std::string& key, const GroupReport& report,
 }
 
 // To change a default that is overridden is no mistake, so that only gets a warning.
-absl::Status CheckReach(const text::Words& keys, const std::vector<GroupReport>& reports) {
+absl::Status CheckReach(const text::Strings& keys, const std::vector<GroupReport>& reports) {
   std::vector<Reach> reaches(keys.size(), Reach::kUnread);
   for (const GroupReport& report : reports) {
     const text::StringMap respellings =
@@ -121,7 +121,7 @@ class RolloutStatusCommand {
     if (reports->empty() && !name.empty()) {
       return absl::NotFoundError("no replica runs with --rollout " + text::Printable(name));
     }
-    std::vector<text::Words> rows = {{"ROLLOUT", "REPLICA", "REVISION", "HEALTH", "REASON"}};
+    std::vector<text::Strings> rows = {{"ROLLOUT", "REPLICA", "REVISION", "HEALTH", "REASON"}};
     text::Json json = text::Json::array();
     for (const GroupReport& report : *reports) {
       text::Json replicas = text::Json::array();

@@ -50,14 +50,14 @@ constexpr char kRosterFolder[] = "roster/";
 // History and the console mask what is in a folder of this name.
 constexpr char kCopiesFolder[] = "secrets/";
 
-std::string DigestOf(const text::Words& words) {
+std::string DigestOf(const text::Strings& words) {
   std::string bytes;
   for (const std::string& word : words) absl::StrAppend(&bytes, word.size(), ":", word);
   return absl::BytesToHexString(Sha256Of(bytes).substr(0, 16));
 }
 
 Configuration WithDigest(text::StringMap keys, const Layers& layers, std::int64_t revision) {
-  text::Words words;
+  text::Strings words;
   for (const auto& [name, value] : keys) words.insert(words.end(), {name, value});
   return {DigestOf(words), revision, std::make_shared<text::StringMap>(std::move(keys)), layers};
 }
@@ -76,7 +76,7 @@ etcdserverpb::RangeResponse CopyOf(const text::StringMap& keys, const Layers& la
   return copy;
 }
 
-bool DecodeCopy(const fleet::Entry& entry, Configuration& configuration) {
+bool DecodeCopy(const stele::Entry& entry, Configuration& configuration) {
   etcdserverpb::RangeResponse copy;
   if (!copy.ParseFromString(entry.value.value_or("")) || !copy.has_header()) return false;
   text::StringMap keys;
@@ -121,7 +121,7 @@ std::string RosterKey(const std::string& name, const std::string& id) {
   return absl::StrCat(RolloutPrefix(name), kRosterFolder, id);
 }
 
-std::string GroupOf(const text::Words& prefixes) { return DigestOf(prefixes); }
+std::string GroupOf(const text::Strings& prefixes) { return DigestOf(prefixes); }
 
 Configuration ConfigurationOf(const Snapshot& snapshot, const Configuration& good) {
   const Configuration latest =
@@ -140,10 +140,10 @@ std::string EncodeReplica(const ReplicaRecord& record) {
   return text::JsonText(text::ToJson(record));
 }
 
-absl::StatusOr<RolloutView> DecodeRollout(const std::string& name, const fleet::Changes& records) {
+absl::StatusOr<RolloutView> DecodeRollout(const std::string& name, const stele::Changes& records) {
   RolloutView view;
   const std::string prefix = RolloutPrefix(name);
-  for (const fleet::Entry& entry : records.entries) {
+  for (const stele::Entry& entry : records.entries) {
     absl::string_view rest = entry.key;
     if (!entry.value || !absl::ConsumePrefix(&rest, prefix)) continue;
     bool is_valid = true;

@@ -14,7 +14,7 @@ absl::Status ValidateRolloutName(const std::string& name);
 std::string RolloutPrefix(const std::string& name);
 std::string ReplicaKey(const std::string& name, const std::string& id);
 std::string RosterKey(const std::string& name, const std::string& id);
-std::string GroupOf(const text::Words& prefixes);
+std::string GroupOf(const text::Strings& prefixes);
 
 // The keys of the snapshot. `good` helps to name the revision of a change that only deleted keys.
 Configuration ConfigurationOf(const Snapshot& snapshot, const Configuration& good);
@@ -23,7 +23,7 @@ absl::Status CheckCopySize(const text::StringMap& keys);
 
 std::string EncodeReplica(const ReplicaRecord& record);
 // Ignores the entries of other rollouts. A record that cannot be read is an error.
-absl::StatusOr<RolloutView> DecodeRollout(const std::string& name, const fleet::Changes& records);
+absl::StatusOr<RolloutView> DecodeRollout(const std::string& name, const stele::Changes& records);
 
 // Writes the state, and the good configuration of `group` if there is one. Aborted if the state is
 // no longer that of the view.

@@ -11,7 +11,7 @@
 namespace stele::delivery {
 namespace {
 
-bool Overlaps(const text::Words& prefixes, const std::string& prefix) {
+bool Overlaps(const text::Strings& prefixes, const std::string& prefix) {
   return std::ranges::any_of(prefixes, [&prefix](const std::string& each) {
     return each.starts_with(prefix) || prefix.starts_with(each);
   });
@@ -52,7 +52,7 @@ absl::StatusOr<std::vector<GroupReport>> SurveyRollouts(const client::Caller& ca
     return cli::WithMissingGrants(records.status(), caller, needed);
   }
   std::set<std::string> names;
-  for (const fleet::Entry& entry : records->entries) {
+  for (const stele::Entry& entry : records->entries) {
     const std::string rest = entry.key.substr(std::string_view(kRolloutsRoot).size());
     names.insert(rest.substr(0, rest.find('/')));
   }
@@ -67,7 +67,7 @@ absl::StatusOr<std::vector<GroupReport>> SurveyRollouts(const client::Caller& ca
       if (Overlaps(replica.prefixes, prefix)) groups[replica.group][id] = replica;
     }
     for (const auto& [group, replicas] : groups) {
-      const text::Words& prefixes = replicas.begin()->second.prefixes;
+      const text::Strings& prefixes = replicas.begin()->second.prefixes;
       const auto keys = ReadKeys(caller, prefixes, records->revision);
       if (!keys.ok()) {
         std::ranges::transform(prefixes, std::back_inserter(needed), cli::KeyGrant::Read);

@@ -20,7 +20,7 @@ struct GroupReport {
   Configuration latest;
   Configuration good;
   std::optional<absl::Status> result;
-  text::Words lost;  // these are among `replicas`
+  text::Strings lost;  // these are among `replicas`
 
   const char* State() const { return !result ? "rolling" : result->ok() ? "complete" : "failed"; }
   std::string Headline(bool hides_reason = false) const;

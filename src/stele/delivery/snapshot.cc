@@ -16,7 +16,7 @@ namespace {
 
 // For a key that is named after its lease. Services register under such names too, so one with a
 // value is data unless `stele elect` has written it.
-absl::StatusOr<bool> IsPlaceInQueue(const client::Caller& caller, const fleet::Entry& entry) {
+absl::StatusOr<bool> IsPlaceInQueue(const client::Caller& caller, const stele::Entry& entry) {
   if (entry.value == "") return true;
   stelepb::HistoryRequest request;
   request.set_key(entry.key);
@@ -30,10 +30,10 @@ absl::StatusOr<bool> IsPlaceInQueue(const client::Caller& caller, const fleet::E
 
 }  // namespace
 
-absl::StatusOr<fleet::Changes> ReadPrefix(const client::Caller& caller, const std::string& prefix,
+absl::StatusOr<stele::Changes> ReadPrefix(const client::Caller& caller, const std::string& prefix,
                                           std::int64_t revision, std::uint64_t* cluster_id) {
   constexpr std::size_t kBytesMax = std::size_t{64} << 20U;
-  fleet::Changes keys{.is_snapshot = true};
+  stele::Changes keys{.is_snapshot = true};
   client::RangeReader reader(caller, client::KeyRange::Prefix(prefix), revision);
   std::size_t bytes = 0;
   for (mvccpb::KeyValue* kv = reader.Peek(); kv != nullptr; reader.Next(), kv = reader.Peek()) {
@@ -57,16 +57,16 @@ absl::StatusOr<fleet::Changes> ReadPrefix(const client::Caller& caller, const st
   return keys;
 }
 
-absl::StatusOr<Snapshot> ReadKeys(const client::Caller& caller, const text::Words& prefixes,
+absl::StatusOr<Snapshot> ReadKeys(const client::Caller& caller, const text::Strings& prefixes,
                                   std::int64_t revision) {
   Snapshot snapshot = {.revision = revision};
   for (const std::string& prefix : prefixes) {
-    absl::StatusOr<fleet::Changes> keys = ReadPrefix(caller, prefix, snapshot.revision);
+    absl::StatusOr<stele::Changes> keys = ReadPrefix(caller, prefix, snapshot.revision);
     if (!keys.ok()) return keys.status();
     snapshot.revision = keys->revision;
     text::StringMap layer;
     bool is_empty = true;
-    for (fleet::Entry& entry : keys->entries) {
+    for (stele::Entry& entry : keys->entries) {
       if (entry.key.starts_with(kRolloutsRoot)) continue;
       std::optional<std::string> queue = status::QueueNameOf(entry.key, entry.lease);
       const absl::StatusOr<bool> is_place = queue ? IsPlaceInQueue(caller, entry) : false;

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "src/base/text/words.h"
+#include "src/base/text/strings.h"
 #include "src/command/discovery/service_record.h"
 #include "src/command/records/store.h"
 #include "src/stele/delivery/layers.h"
@@ -23,21 +23,21 @@ using history::kRolloutsRoot;
 struct Snapshot {
   std::int64_t revision = 0;
   text::StringMap keys = {};  // by name, which is the key without its prefix
-  std::vector<fleet::ServiceRecord> services = {};
+  std::vector<stele::ServiceRecord> services = {};
   text::StringMap queue_keys = {};  // of locks and elections, which are not among `keys`
   Layers layers = {};               // of `keys`
   std::int64_t last_put = 0;        // the highest revision of `keys`
-  text::Words empty_prefixes = {};
-  fleet::Changes rollout = {};   // its records
+  text::Strings empty_prefixes = {};
+  stele::Changes rollout = {};   // its records
   std::uint64_t cluster_id = 0;  // that has these records
 };
 
 // Revision 0 is the newest. These two fail for more than 64 MiB under a prefix.
-absl::StatusOr<fleet::Changes> ReadPrefix(const client::Caller& caller, const std::string& prefix,
+absl::StatusOr<stele::Changes> ReadPrefix(const client::Caller& caller, const std::string& prefix,
                                           std::int64_t revision,
                                           std::uint64_t* cluster_id = nullptr);
 // A name under a later prefix replaces the same name under an earlier one.
-absl::StatusOr<Snapshot> ReadKeys(const client::Caller& caller, const text::Words& prefixes,
+absl::StatusOr<Snapshot> ReadKeys(const client::Caller& caller, const text::Strings& prefixes,
                                   std::int64_t revision);
 
 }  // namespace stele::delivery

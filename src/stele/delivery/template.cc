@@ -84,7 +84,7 @@ std::string ProblemOf(const Piece& tag, const TagRule* rule) {
     return absl::StrCat("`", tag.text, tag.argument.empty() ? "` needs a name" : "` takes no name");
   }
   if (tag.text == "service" && tag.argument != "." && !tag.argument.starts_with("./") &&
-      fleet::DnsLabel(tag.argument) != absl::AsciiStrToLower(tag.argument)) {
+      stele::DnsLabel(tag.argument) != absl::AsciiStrToLower(tag.argument)) {
     return absl::StrCat("`", text::Printable(tag.argument),
                         "` cannot be a service; write its name without quotes, tags or domain");
   }
@@ -119,7 +119,7 @@ bool MentionsVariable(const std::string& expression, const std::string& name) {
 // Sorts as the name does, but with the numbers between slashes by their value.
 std::string ListOrderOf(const std::string& name) {
   constexpr std::size_t kDigits = 20;
-  text::Words parts = absl::StrSplit(name, '/');
+  text::Strings parts = absl::StrSplit(name, '/');
   for (std::string& part : parts) {
     if (!part.empty() && part.size() < kDigits && std::ranges::all_of(part, absl::ascii_isdigit)) {
       part.insert(0, kDigits - part.size(), '0');
@@ -138,7 +138,7 @@ class Rendering {
  public:
   Rendering(const std::vector<Piece>& pieces, const std::string& file, const Snapshot& snapshot)
       : pieces_(pieces), file_(file), snapshot_(snapshot) {
-    for (const fleet::ServiceRecord& record : snapshot.services) {
+    for (const stele::ServiceRecord& record : snapshot.services) {
       Json& instance = services_[record.service()].emplace_back();
       instance["instance"] = record.Instance();
       instance["address"] = record.Address();

@@ -94,7 +94,7 @@ absl::Status HoldTurn(Session& session, HolderFlags flags, const std::string& na
   // Without a program, scripts take the first line of output for the sign that they hold the lock.
   const bool logs_wait = has_program || isatty(STDERR_FILENO) == 1;
   supervisor::QueueClaim claim(**client, {name, value, *ttl, flags.gives_up, logs_wait}, wakeups);
-  const auto prepare = [&]() -> absl::StatusOr<text::Words> {
+  const auto prepare = [&]() -> absl::StatusOr<text::Strings> {
     const supervisor::QueueClaim::Turn turn = claim.turn();
     absl::Status printed = has_program ? absl::OkStatus() : PrintHeld(session, **client, turn.key);
     if (!printed.ok()) return printed;
@@ -104,8 +104,8 @@ absl::Status HoldTurn(Session& session, HolderFlags flags, const std::string& na
                         " looks like a lock of npm's etcd3 or python3-etcd3, "
                         "which this command cannot exclude"));
     }
-    return text::Words{"ETCD_LOCK_KEY=" + turn.key, absl::StrCat("ETCD_LOCK_REV=", turn.revision),
-                       absl::StrCat("STELE_FENCING_TOKEN=", turn.fencing_token)};
+    return text::Strings{"ETCD_LOCK_KEY=" + turn.key, absl::StrCat("ETCD_LOCK_REV=", turn.revision),
+                         absl::StrCat("STELE_FENCING_TOKEN=", turn.fencing_token)};
   };
   const auto outcome = supervisor::Supervisor(flags.options, wakeups, &claim).Run({prepare});
   switch (outcome.cause) {

@@ -14,7 +14,7 @@
 namespace stele::cli {
 namespace {
 
-using Words = std::vector<std::string>;
+using Strings = std::vector<std::string>;
 
 constexpr std::size_t kMaxSuggestions = 3;
 
@@ -25,12 +25,12 @@ constexpr auto kSynonyms = std::to_array<const char*>(
 
 bool AreSynonyms(const std::string& a, const std::string& b) {
   return std::ranges::any_of(kSynonyms, [&](const char* line) {
-    const Words words = absl::StrSplit(line, ' ');
+    const Strings words = absl::StrSplit(line, ' ');
     return std::ranges::count(words, a) > 0 && std::ranges::count(words, b) > 0;
   });
 }
 
-std::string Question(const Words& meant) {
+std::string Question(const Strings& meant) {
   if (meant.empty() || meant.size() > kMaxSuggestions) return "";
   return absl::StrCat("\nDid you mean \"", absl::StrJoin(meant, "\" or \""), "\"?");
 }
@@ -39,8 +39,8 @@ std::string Question(const Words& meant) {
 
 std::string SuggestCommand(const std::string& group, const std::string& word,
                            const std::vector<Command>& commands) {
-  const Words known = WordsAfter(group, commands);
-  Words meant;
+  const Strings known = WordsAfter(group, commands);
+  Strings meant;
   std::ranges::copy_if(known, std::back_inserter(meant), [&word](const std::string& each) {
     return each.starts_with(word) || AreSynonyms(each, word);
   });
@@ -53,8 +53,8 @@ std::string SuggestCommand(const std::string& group, const std::string& word,
   return Question(meant);
 }
 
-std::string SuggestFlag(const Words& words, const FlagSet& flags) {
-  Words known;
+std::string SuggestFlag(const Strings& words, const FlagSet& flags) {
+  Strings known;
   for (const Flag& flag : flags.flags()) known.push_back(flag.name);
   for (const std::string& word : words) {
     if (word == "--") break;

@@ -67,7 +67,7 @@ absl::StatusOr<std::string> HostWithBackups(const FleetState& state, const std::
 
 // Those of the volumes and projects in `words`, or all. Without drafts.
 absl::StatusOr<Snapshots> LoadSnapshots(cli::Session& session, const FleetState& state,
-                                        const std::string& given_host, const Words& words) {
+                                        const std::string& given_host, const Strings& words) {
   const absl::StatusOr<std::string> host = HostWithBackups(state, given_host);
   if (!host.ok()) return host.status();
   const auto listed = TransferTickets(session, state).Ask(*host, {Transfer::Action::kListBackups});
@@ -98,8 +98,7 @@ bool IsMeantBy(const FleetState& state, const Volume& label, const std::string& 
 // Whether `host` has a copy of the volume, and the backup is that of another replica.
 bool IsOfOtherReplica(const FleetState& state, Volume label, const std::string& host) {
   const std::vector<Volume> own = CopiesCalled(state, VolumeIdentity(label), host);
-  if (host.empty() || own.empty() || !IsInForce(own[0]) ||
-      own[0].origin.starts_with(label.origin)) {
+  if (host.empty() || own.empty() || !IsActive(own[0]) || own[0].origin.starts_with(label.origin)) {
     return false;
   }
   label.name = own[0].name;
@@ -164,7 +163,7 @@ void AddInnerSnapshots(const FleetState& state, const Snapshots& all, Snapshots&
 
 // One for each volume.
 absl::StatusOr<Snapshots> ChooseSnapshots(const BackupChoice& flags, cli::Session& session,
-                                          const FleetState& state, const Words& words,
+                                          const FleetState& state, const Strings& words,
                                           Snapshot::Kind preferred) {
   const std::optional<absl::Time> until =
       flags.at.empty() ? absl::InfiniteFuture()
@@ -253,13 +252,13 @@ absl::StatusOr<Volume> CopyForProject(const FleetState& state, Volume label,
 }
 
 // The files beside a dump were copied while in use, so they are restored only on exact request.
-Snapshot::Kind KindToRestore(const RestoreFlags& flags, const Words& words) {
+Snapshot::Kind KindToRestore(const RestoreFlags& flags, const Strings& words) {
   const bool has_project = std::ranges::any_of(
       words, [](const std::string& word) { return word.find_first_of("./") == std::string::npos; });
   return flags.number == 0 || has_project ? Snapshot::Kind::kDump : Snapshot::Kind::kFiles;
 }
 
-void WarnOfVolumesNotRestored(const FleetState& state, const Words& words,
+void WarnOfVolumesNotRestored(const FleetState& state, const Strings& words,
                               const std::vector<Volume>& copies) {
   std::vector<Volume> replaced;
   for (const Volume& copy : copies) {
@@ -271,7 +270,7 @@ void WarnOfVolumesNotRestored(const FleetState& state, const Words& words,
   }
   for (const auto& [name, stored] : state.volumes) {
     const Volume& volume = stored.volume;
-    if (IsInForce(volume) &&
+    if (IsActive(volume) &&
         (IsAmong(volume.project, words) || std::ranges::count(inner, volume) > 0) &&
         std::ranges::count(replaced, volume) == 0) {
       cli::Warn(
@@ -282,7 +281,7 @@ void WarnOfVolumesNotRestored(const FleetState& state, const Words& words,
 }
 
 absl::Status RunRestore(const RestoreFlags& flags, cli::Session& session, const FleetState& state,
-                        const Words& words) {
+                        const Strings& words) {
   if (words.empty()) return BadArguments("give volumes or a project: restore shop/data");
   if (!flags.into.empty() && !ValidateJobName(flags.into).ok()) {
     return BadArguments("--into: give the name of a project, in lower case");
@@ -323,7 +322,7 @@ absl::Status RunRestore(const RestoreFlags& flags, cli::Session& session, const 
     absl::StrAppend(&report, copy->name, " on ", copy->host, " is restored from backup ",
                     snapshot.number, " of ", cli::OutputTime(snapshot.time), "\n");
   }
-  WarnOfVolumesNotRestored(state, flags.into.empty() ? words : Words(), all);
+  WarnOfVolumesNotRestored(state, flags.into.empty() ? words : Strings(), all);
   absl::Status status;
   for (const auto& [host, work] : by_host) {
     status.Update(CheckReplacement(state, work.second, flags.is_confirmed));
@@ -339,7 +338,7 @@ absl::Status RunRestore(const RestoreFlags& flags, cli::Session& session, const 
 }
 
 absl::Status RunDump(const BackupChoice& flags, cli::Session& session, const FleetState& state,
-                     const Words& words) {
+                     const Strings& words) {
   if (words.size() != 1) return BadArguments("give one volume: dump shop/data > shop.sql");
   const absl::StatusOr<Snapshots> chosen =
       ChooseSnapshots(flags, session, state, words, Snapshot::Kind::kDump);
@@ -357,10 +356,10 @@ absl::Status RunDump(const BackupChoice& flags, cli::Session& session, const Fle
 }
 
 absl::Status RunBackups(const BackupHostFlag& flags, cli::Session& session, const FleetState& state,
-                        const Words& words) {
+                        const Strings& words) {
   const absl::StatusOr<Snapshots> all = LoadSnapshots(session, state, flags.host, words);
   if (!all.ok()) return all.status();
-  std::vector<Words> rows = {{"BACKUP", "TIME", "VOLUME", "HOST", "KIND", "HISTORY"}};
+  std::vector<Strings> rows = {{"BACKUP", "TIME", "VOLUME", "HOST", "KIND", "HISTORY"}};
   Json list = Json::array();
   for (const Snapshot& each : *all) {
     const Volume& label = each.label;
@@ -378,12 +377,12 @@ absl::Status RunBackups(const BackupHostFlag& flags, cli::Session& session, cons
 }
 
 absl::Status RunBackup(const BackupHostFlag& flags, cli::Session& session, const FleetState& state,
-                       const Words& words) {
+                       const Strings& words) {
   if (words.size() != 1) return BadArguments("give one volume: backup shop/data");
   const absl::StatusOr<Volume> copy = OneCopyCalled(state, words[0], flags.host, "--host");
   if (!copy.ok()) return copy.status();
-  if (!IsInForce(*copy)) return CommandError(copy->name + " is released; export it instead");
-  Words names = {copy->name};
+  if (!IsActive(*copy)) return CommandError(copy->name + " is released; export it instead");
+  Strings names = {copy->name};
   for (const auto& [name, stored] : state.volumes) {
     if (copy->backup && stored.volume.backup_job == copy->backup_job && name.second == copy->host &&
         name.first != copy->name) {

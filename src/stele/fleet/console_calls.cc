@@ -22,7 +22,7 @@ constexpr absl::Duration kTicketReuse = absl::Seconds(20);
 
 // Returns the warnings.
 Answer LoadFleetState(const client::Caller& caller, fleet::FleetState& state) {
-  const absl::StatusOr<fleet::Changes> snapshot = fleet::ReadSnapshot(*caller.client, fleet::kRoot);
+  const absl::StatusOr<stele::Changes> snapshot = stele::ReadSnapshot(*caller.client, fleet::kRoot);
   if (!snapshot.ok()) return snapshot.status();
   return Json(state.Apply(*snapshot));
 }
@@ -32,8 +32,8 @@ Answer LoadFleetState(const client::Caller& caller, fleet::FleetState& state) {
 Answer ReadFleet(const client::Caller& caller, Fields& fields) {
   std::string domain = fields.Text("domain");
   if (!fields.status().ok()) return fields.status();
-  if (domain.empty()) domain = fleet::kDefaultDomain;
-  if (absl::Status valid = fleet::ValidateDnsName(domain); !valid.ok()) return valid;
+  if (domain.empty()) domain = stele::kDefaultDomain;
+  if (absl::Status valid = stele::ValidateDnsName(domain); !valid.ok()) return valid;
   fleet::FleetState state;
   Answer warnings = LoadFleetState(caller, state);
   if (!warnings.ok()) return warnings;

@@ -30,8 +30,8 @@ struct MoveFlags {
 };
 
 // Adds the volumes that must stay together with `copies`. Returns the jobs that have them.
-absl::StatusOr<Words> AddCompanions(const FleetState& state, std::vector<Volume>& copies) {
-  Words jobs;
+absl::StatusOr<Strings> AddCompanions(const FleetState& state, std::vector<Volume>& copies) {
+  Strings jobs;
   for (size_t next = 0; next < copies.size(); ++next) {
     for (const std::string& name : JobsWith(state, copies[next])) {
       const Job& job = *state.jobs.at(name).job;
@@ -39,7 +39,7 @@ absl::StatusOr<Words> AddCompanions(const FleetState& state, std::vector<Volume>
       if (!IsAmong(name, jobs)) jobs.push_back(name);
       for (const auto& [key, stored] : state.volumes) {
         const Volume& other = stored.volume;
-        if (other.host != copies[0].host || !IsInForce(other) ||
+        if (other.host != copies[0].host || !IsActive(other) ||
             !Mounts(name, job.current.spec.container, other) ||
             std::ranges::count(copies, other) > 0) {
           continue;
@@ -58,7 +58,7 @@ absl::StatusOr<Words> AddCompanions(const FleetState& state, std::vector<Volume>
 
 absl::Status MoveCopies(cli::Session& session, const FleetState& state, std::vector<Volume>& copies,
                         const std::string& to) {
-  const absl::StatusOr<Words> jobs = AddCompanions(state, copies);
+  const absl::StatusOr<Strings> jobs = AddCompanions(state, copies);
   if (!jobs.ok()) return jobs.status();
   const std::string from = copies[0].host;
   Transfer sending = {Transfer::Action::kSend};
@@ -87,13 +87,13 @@ absl::Status MoveCopies(cli::Session& session, const FleetState& state, std::vec
 }
 
 absl::Status RunMove(const MoveFlags& flags, cli::Session& session, const FleetState& state,
-                     const Words& arguments) {
+                     const Strings& arguments) {
   if (arguments.size() != 1 || flags.to.empty()) {
     return BadArguments("give one volume and a host: move shop/data --to host2");
   }
   const absl::StatusOr<Volume> copy = OneCopyCalled(state, arguments[0], flags.from, "--from");
   if (!copy.ok()) return copy.status();
-  if (!IsInForce(*copy)) {
+  if (!IsActive(*copy)) {
     return CommandError(absl::StrCat(copy->name, " on ", copy->host,
                                      " is released; `stele fleet volumes use` returns to it"));
   }
@@ -121,7 +121,7 @@ struct ExportFlags {
 };
 
 absl::Status RunExport(const ExportFlags& flags, cli::Session& session, const FleetState& state,
-                       const Words& arguments) {
+                       const Strings& arguments) {
   if (arguments.size() != 1 || isatty(STDOUT_FILENO) == 1) {
     return BadArguments("give one volume, and redirect the output: export shop/data > data.tar");
   }
@@ -167,7 +167,7 @@ absl::StatusOr<Volume> NewVolumeCalled(const FleetState& state, const std::strin
 }
 
 absl::Status RunImport(const ImportFlags& flags, cli::Session& session, const FleetState& state,
-                       const Words& arguments) {
+                       const Strings& arguments) {
   const std::string path = arguments.size() == 2 ? arguments[1] : "-";
   if (arguments.empty() || arguments.size() > 2 || (path == "-" && isatty(STDIN_FILENO) == 1)) {
     return BadArguments("give one volume, and a directory or a tar file: import shop/data ./data");

@@ -56,7 +56,7 @@ class AwaitedDomain {
 };
 
 std::string MessageOf(const DomainState& domain) {
-  Words notes = {domain.problem.value_or(Finding()).text};
+  Strings notes = {domain.problem.value_or(Finding()).text};
   if (!domain.failing.empty()) {
     notes.push_back(
         absl::StrCat("not served on ", absl::StrJoin(domain.failing, ", "), " (see stele status)"));
@@ -65,11 +65,11 @@ std::string MessageOf(const DomainState& domain) {
   return absl::StrJoin(notes, "; ");
 }
 
-absl::Status RunDomains(cli::Session& session, const Words& arguments) {
+absl::Status RunDomains(cli::Session& session, const Strings& arguments) {
   if (!arguments.empty()) return BadArguments("domains takes no argument");
   const absl::StatusOr<FleetState> state = LoadFleet(session);
   if (!state.ok()) return state.status();
-  std::vector<Words> rows = {{"DOMAIN", "JOB", "STATE", "EXPIRES", "HOSTS", "MESSAGE"}};
+  std::vector<Strings> rows = {{"DOMAIN", "JOB", "STATE", "EXPIRES", "HOSTS", "MESSAGE"}};
   for (const DomainState& domain : DomainStates(*state, absl::Now())) {
     rows.push_back({domain.name, domain.job, domain.state,
                     domain.expires ? cli::OutputTime(*domain.expires) : "-",

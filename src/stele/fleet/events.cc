@@ -44,7 +44,7 @@ std::string ReleaseNews(const Release* before, const Release& release) {
   if (before == nullptr || before->number != release.number || before->state != release.state) {
     return Headline(release);
   }
-  Words news;
+  Strings news;
   for (const ReleaseStep& step : release.steps) {
     const ReleaseStep* former = before->StepOf(step.job);
     if (former == nullptr || former->state == step.state) continue;
@@ -98,7 +98,7 @@ std::string VolumeNews(const Volume* before, const Volume& volume) {
 std::optional<Event> EventOf(const std::string& key, const std::optional<std::string>& before,
                              const std::optional<std::string>& after) {
   if (!key.starts_with(kRoot)) return std::nullopt;
-  const Words path = absl::StrSplit(key.substr(sizeof(kRoot) - 1), '/');
+  const Strings path = absl::StrSplit(key.substr(sizeof(kRoot) - 1), '/');
   if (path.size() < 2) return std::nullopt;
   const std::string& first = path[1];
   const std::string& last = path.back();

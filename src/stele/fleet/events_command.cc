@@ -69,7 +69,7 @@ class EventsCommand {
     flags.Shorthand('f');
   }
 
-  absl::Status Run(const cli::Session& session, const client::Caller& caller, const Words& jobs) {
+  absl::Status Run(const cli::Session& session, const client::Caller& caller, const Strings& jobs) {
     jobs_ = jobs;
     is_json_ = session.format() == cli::Format::kJson;
     const std::optional<absl::Time> since = text::ParseTime(since_, absl::Now(), text::LocalZone());
@@ -101,7 +101,7 @@ class EventsCommand {
 
   // Returns the revision up to which it has printed. The history comes newest first.
   absl::StatusOr<int64_t> PrintPast(const client::Caller& caller, absl::Time since) const {
-    Words lines;
+    Strings lines;
     absl::StatusOr<int64_t> revision = ReadPastEvents(
         caller, since, [&](const Event& event, absl::Time time, const std::string& user) {
           if (IsWanted(event)) lines.push_back(LineOf(event, time, user));
@@ -136,7 +136,7 @@ class EventsCommand {
 
   std::string since_ = "1h";
   bool follows_ = false;
-  Words jobs_;
+  Strings jobs_;
   bool is_json_ = false;
 };
 

@@ -147,7 +147,7 @@ const Assignment* ChooseInstance(const FleetState& state, const std::string& nam
   return best == nullptr ? nullptr : &*best->assignment;
 }
 
-absl::Status RunExec(ExecRequest request, cli::Session& session, const Words& arguments) {
+absl::Status RunExec(ExecRequest request, cli::Session& session, const Strings& arguments) {
   if (arguments.size() < 2) return BadArguments("give a job and a command: exec db -- psql -U app");
   if (request.has_terminal && request.has_input && isatty(STDIN_FILENO) == 0) {
     return BadArguments("the standard input is not a terminal; leave out -t");
@@ -193,7 +193,7 @@ cli::Runner PrepareExec(cli::FlagSet& flags) {
   flags.Add("tty", &request->has_terminal, "Give the command a terminal");
   flags.Shorthand('t');
   flags.Add("run-as", &request->user, "USER[:GROUP] in the container");
-  return [request](cli::Session& session, const Words& arguments) {
+  return [request](cli::Session& session, const Strings& arguments) {
     return RunExec(*request, session, arguments);
   };
 }

@@ -31,7 +31,7 @@ struct Awaited {
   const Judge* judge;
   std::string printed = {};
   absl::Duration changed_at = absl::ZeroDuration();
-  Words details = {};
+  Strings details = {};
 };
 
 // A health check that needs the network can keep a command waiting for minutes.
@@ -158,7 +158,7 @@ absl::Status Await(cli::Session& session, const WaitFlags& flags,
       });
   std::vector<Awaited> open;
   for (const Judge& judge : judges) open.push_back({&judge});
-  Words failures;
+  Strings failures;
   std::set<std::string> mentioned;
   const auto is_over = [&](Awaited& awaited, Observation& seen) {
     const Verdict verdict = (*awaited.judge)(seen);

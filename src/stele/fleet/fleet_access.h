@@ -63,11 +63,11 @@ absl::Status Await(cli::Session& session, const WaitFlags& flags, const std::vec
 template <typename Flags>
 std::function<cli::Runner(cli::FlagSet&)> OnFleet(absl::Status (*run)(const Flags&, cli::Session&,
                                                                       const FleetState&,
-                                                                      const Words&)) {
+                                                                      const Strings&)) {
   return [run](cli::FlagSet& set) -> cli::Runner {
     auto flags = std::make_shared<Flags>();
     flags->Register(set);
-    return [run, flags](cli::Session& session, const Words& arguments) {
+    return [run, flags](cli::Session& session, const Strings& arguments) {
       const absl::StatusOr<FleetState> state = LoadFleet(session);
       return state.ok() ? run(*flags, session, *state, arguments) : state.status();
     };

@@ -16,7 +16,7 @@ namespace {
 // Where the engine fills the volume from the job's image. Empty if it does not.
 std::string FilledTarget(const Job& job, const Volume& volume) {
   const ContainerSpec& spec = job.current.spec.container;
-  if (!IsInForce(volume) || !IsOwnVolume(volume.name) || !Mounts(job.name, spec, volume)) return "";
+  if (!IsActive(volume) || !IsOwnVolume(volume.name) || !Mounts(job.name, spec, volume)) return "";
   for (const Mount& mount : spec.mounts) {
     if (mount.type == Mount::Type::kVolume && VolumeNameOf(job.name, mount) == volume.name) {
       return IsAmong("nocopy", mount.options) || !mount.driver_options.empty() ? "" : mount.target;
@@ -55,7 +55,7 @@ std::vector<Volume> FilledVolumes(const FleetState& state, const Job& job) {
 }
 
 // By relative path, without those of another mount below `target`, and as many as fit a request.
-StringMap CoveredFiles(const StringMap& files, const std::string& target, const Words& targets) {
+StringMap CoveredFiles(const StringMap& files, const std::string& target, const Strings& targets) {
   StringMap covered;
   size_t bytes = 0;
   for (const auto& file : files) {
@@ -75,11 +75,11 @@ StringMap CoveredFiles(const StringMap& files, const std::string& target, const 
 bool KeepsState(const std::string& target, const VolumeDifference& difference) {
   return difference.has_data ||
          std::ranges::any_of(
-             Words{"/data/", "/etc/ssh/", "/var/cache/", "/var/lib/", "/var/log/"},
+             Strings{"/data/", "/etc/ssh/", "/var/cache/", "/var/lib/", "/var/log/"},
              [&](const std::string& top) { return (target + "/").starts_with(top); });
 }
 
-std::string FileListText(const std::string& target, const Words& paths) {
+std::string FileListText(const std::string& target, const Strings& paths) {
   return absl::StrCat(target, "/", paths[0],
                       paths.size() > 1 ? absl::StrCat(" and ", paths.size() - 1, " more") : "");
 }
@@ -97,9 +97,9 @@ std::string RemovalCommands(const FleetState& state, const Job& job, const Volum
 }
 
 void JudgeDifference(const FleetState& state, const Job& job, const Volume& volume,
-                     const VolumeDifference& difference, Words& failures) {
-  Words code;
-  Words others = difference.unclear;
+                     const VolumeDifference& difference, Strings& failures) {
+  Strings code;
+  Strings others = difference.unclear;
   for (const std::string& path : difference.outdated) {
     (IsProgramFile(path) || !KeepsState(volume.target, difference) ? code : others).push_back(path);
   }
@@ -120,16 +120,16 @@ void JudgeDifference(const FleetState& state, const Job& job, const Volume& volu
 
 }  // namespace
 
-Words FindHiddenCode(const ImagePush& hosts, const FleetState& state, const Job& job,
-                     const ArchivedImage& image) {
+Strings FindHiddenCode(const ImagePush& hosts, const FleetState& state, const Job& job,
+                       const ArchivedImage& image) {
   const std::vector<Volume> volumes = FilledVolumes(state, job);
   if (volumes.empty()) return {};
-  Words targets;
+  Strings targets;
   for (const Volume& volume : volumes) targets.push_back(volume.target);
   const absl::StatusOr<StringMap> files = FilesOfImage(image, targets);
   for (const Mount& mount : job.current.spec.container.mounts) targets.push_back(mount.target);
   for (const FileSet& set : job.current.spec.container.files) targets.push_back(set.target);
-  Words failures;
+  Strings failures;
   for (const Volume& volume : volumes) {
     const absl::StatusOr<VolumeDifference> difference =
         files.ok() ? hosts.Compare(job.name, volume, CoveredFiles(*files, volume.target, targets))

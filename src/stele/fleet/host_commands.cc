@@ -74,16 +74,17 @@ std::string HostState(const HostOverview& overview) {
   return overview.instances > 0 ? "draining" : "drained";
 }
 
-absl::Status RunHosts(cli::Session& session, const Words& arguments) {
+absl::Status RunHosts(cli::Session& session, const Strings& arguments) {
   if (!arguments.empty()) return BadArguments("hosts takes no argument");
   const absl::StatusOr<FleetState> state = LoadFleet(session);
   if (!state.ok()) return state.status();
-  std::vector<Words> rows = {
+  std::vector<Strings> rows = {
       {"HOST", "STATE", "ADDRESS", "INSTANCES", "MEMORY", "CPUS", "LABELS", "MESSAGE"}};
   for (const auto& [name, overview] : HostsOf(*state)) {
     const Host& host = overview.host;
-    Words notes = {name == state->scheduler ? "scheduler" : "", host.problem, NetworkNote(overview),
-                   overview.drain != nullptr ? overview.drain->reason : ""};
+    Strings notes = {name == state->scheduler ? "scheduler" : "", host.problem,
+                     NetworkNote(overview),
+                     overview.drain != nullptr ? overview.drain->reason : ""};
     std::erase(notes, "");
     const std::string labels = absl::StrJoin(host.labels, ",", absl::PairFormatter("="));
     rows.push_back(
@@ -101,7 +102,7 @@ absl::Status RunHosts(cli::Session& session, const Words& arguments) {
 }
 
 // No drain: removes the record.
-absl::Status WriteDrain(cli::Session& session, const Words& arguments, const Drain* drain) {
+absl::Status WriteDrain(cli::Session& session, const Strings& arguments, const Drain* drain) {
   if (arguments.size() != 1) return BadArguments("give the name of one host");
   const absl::StatusOr<FleetState> state = LoadFleet(session);
   if (!state.ok()) return state.status();
@@ -121,7 +122,7 @@ cli::Runner PrepareDrain(cli::FlagSet& flags) {
   flags.Add("force", &drain->force, "Also stop the instances that fit on no other host");
   flags.Add("reason", &drain->reason, "A note that `stele fleet hosts` shows");
   wait->Register(flags);
-  return [drain, wait](cli::Session& session, const Words& arguments) {
+  return [drain, wait](cli::Session& session, const Strings& arguments) {
     if (absl::Status written = WriteDrain(session, arguments, drain.get()); !written.ok()) {
       return written;
     }
@@ -132,7 +133,7 @@ cli::Runner PrepareDrain(cli::FlagSet& flags) {
   };
 }
 
-absl::Status RunUndrain(cli::Session& session, const Words& arguments) {
+absl::Status RunUndrain(cli::Session& session, const Strings& arguments) {
   absl::Status written = WriteDrain(session, arguments, nullptr);
   if (written.ok()) cli::Session::Write(Printable(arguments[0]) + " takes instances again\n");
   return written;

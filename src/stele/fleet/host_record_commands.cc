@@ -40,7 +40,7 @@ std::string DisputeOf(const FleetState& state, const std::string& host) {
   return stored == state.hosts.end() || !stored->second.host ? "" : stored->second.host->dispute;
 }
 
-absl::Status CheckHttpsIsKept(const FleetState& state, const Words& hosts) {
+absl::Status CheckHttpsIsKept(const FleetState& state, const Strings& hosts) {
   std::set<std::string> commands;
   for (const std::string& host : hosts) {
     if (DisputeOf(state, host).empty()) continue;
@@ -61,9 +61,9 @@ absl::Status CheckHttpsIsKept(const FleetState& state, const Words& hosts) {
 }
 
 absl::Status RunAccept(const AcceptFlags& flags, cli::Session& session, const FleetState& state,
-                       const Words& arguments) {
+                       const Strings& arguments) {
   if (flags.all != arguments.empty()) return BadArguments("give the names of hosts, or --all");
-  Words hosts = arguments;
+  Strings hosts = arguments;
   for (const auto& [name, stored] : state.hosts) {
     if (flags.all) hosts.push_back(name);
   }
@@ -97,12 +97,12 @@ bool IsListedAgain(const Volume& copy, const Volume& other) {
 }
 
 absl::Status CheckNoLastCopy(const FleetState& state, const std::string& host) {
-  Words last;
+  Strings last;
   for (const auto& [name, stored] : state.volumes) {
     if (name.second != host || stored.volume.remove) continue;
     const Volume& copy = stored.volume;
     const auto is_successor = [&copy](const Volume& each) {
-      return (IsInForce(each) && !each.pending) || IsListedAgain(copy, each);
+      return (IsActive(each) && !each.pending) || IsListedAgain(copy, each);
     };
     if (copy.released && std::ranges::any_of(CopiesCalled(state, name.first, ""), is_successor)) {
       continue;
@@ -116,8 +116,8 @@ absl::Status CheckNoLastCopy(const FleetState& state, const std::string& host) {
 }
 
 // The mark stays: a host that returns then follows the store, and removes its former containers.
-Words KeysOfHost(const FleetState& state, const Changes& records, const std::string& host) {
-  Words keys;
+Strings KeysOfHost(const FleetState& state, const Changes& records, const std::string& host) {
+  Strings keys;
   for (const auto& [name, instance] : state.instances) {
     if (name.second == host) keys.push_back(EndpointKey(name.first));
   }
@@ -133,7 +133,7 @@ Words KeysOfHost(const FleetState& state, const Changes& records, const std::str
   return keys;
 }
 
-absl::Status RunHostRemoval(cli::Session& session, const Words& arguments) {
+absl::Status RunHostRemoval(cli::Session& session, const Strings& arguments) {
   if (arguments.size() != 1 || !ValidateHostName(arguments[0]).ok()) {
     return BadArguments("give the name of one host");
   }
@@ -145,7 +145,7 @@ absl::Status RunHostRemoval(cli::Session& session, const Words& arguments) {
   FleetState state;
   state.Apply(*records);
   if (absl::Status free = CheckNoLastCopy(state, host); !free.ok()) return free;
-  const Words keys = KeysOfHost(state, *records, host);
+  const Strings keys = KeysOfHost(state, *records, host);
   if (keys.empty() && !state.marks.contains(host)) {
     return CommandError("there is no host " + Quoted(host) +
                         "; `stele fleet hosts` lists the hosts");

@@ -19,8 +19,8 @@ namespace fs = std::filesystem;
 // An entry of Docker's manifest.json.
 struct ArchiveEntry {
   std::string config;
-  Words names;
-  Words layers;
+  Strings names;
+  Strings layers;
 };
 
 template <typename Visitor>
@@ -75,7 +75,7 @@ absl::Status ReadMember(const fs::path& directory, const std::string& name, Reco
   return problem.empty() ? absl::OkStatus() : absl::InvalidArgumentError(name + problem);
 }
 
-absl::Status AddOciEntries(const fs::path& directory, const std::string& name, const Words& names,
+absl::Status AddOciEntries(const fs::path& directory, const std::string& name, const Strings& names,
                            int depth, std::vector<ArchiveEntry>& entries) {
   OciManifest manifest;
   absl::Status status = ReadMember(directory, name, manifest);
@@ -87,8 +87,8 @@ absl::Status AddOciEntries(const fs::path& directory, const std::string& name, c
     // The other annotation is often only a tag.
     const std::string& reference = each.annotations["org.opencontainers.image.ref.name"];
     if (own.empty() && reference.find(':') != std::string::npos) own = reference;
-    status =
-        AddOciEntries(directory, each.Path(), own.empty() ? names : Words{own}, depth + 1, entries);
+    status = AddOciEntries(directory, each.Path(), own.empty() ? names : Strings{own}, depth + 1,
+                           entries);
   }
   if (manifest.config.digest.empty()) return status;
   ArchiveEntry& entry = entries.emplace_back(ArchiveEntry{manifest.config.Path(), names, {}});

@@ -13,7 +13,7 @@
 namespace stele::fleet {
 
 struct ArchivedImage {
-  Words names;  // as the archive has them
+  Strings names;  // as the archive has them
   PushedImage record;
   std::map<std::string, std::filesystem::path> parts;  // its configuration and layers, by digest
 };

@@ -20,7 +20,7 @@ namespace {
 
 absl::StatusOr<std::vector<ArchivedImage>> ImagesToPush(LocalImages& local,
                                                         const std::string& archive,
-                                                        const Words& names) {
+                                                        const Strings& names) {
   if (!archive.empty()) {
     if (names.size() > 1) return BadArguments("give at most one name with --archive");
     return local.Read(archive, names.empty() ? "" : names[0]);
@@ -59,21 +59,21 @@ cli::Runner PreparePush(cli::FlagSet& flags) {
   flags.Add("archive", archive.get(),
             "Send the images in this file of `docker save`, or OCI archive");
   local->Register(flags);
-  return [local, archive](cli::Session& session, const Words& names) {
+  return [local, archive](cli::Session& session, const Strings& names) {
     const auto images = ImagesToPush(*local, *archive, names);
     return images.ok() ? PushAll(session, *images) : images.status();
   };
 }
 
-absl::Status RunImages(cli::Session& session, const Words& arguments) {
+absl::Status RunImages(cli::Session& session, const Strings& arguments) {
   if (!arguments.empty()) return BadArguments("images takes no argument");
   const absl::StatusOr<FleetState> state = LoadFleet(session);
   if (!state.ok()) return state.status();
   const auto joined = [](const Json& list) {
-    return list.empty() ? "-" : absl::StrJoin(list.get<Words>(), ",");
+    return list.empty() ? "-" : absl::StrJoin(list.get<Strings>(), ",");
   };
   const Json images = ImagesJson(*state);
-  std::vector<Words> rows = {{"IMAGE", "ID", "ARCH", "PUSHED", "JOBS", "ROLLBACK OF", "HOSTS"}};
+  std::vector<Strings> rows = {{"IMAGE", "ID", "ARCH", "PUSHED", "JOBS", "ROLLBACK OF", "HOSTS"}};
   for (const Json& image : images) {
     const std::string name = image["name"];
     rows.push_back({name, ShortId(image["id"]), image["arch"],
@@ -85,7 +85,7 @@ absl::Status RunImages(cli::Session& session, const Words& arguments) {
   return cli::PrintListing(session, rows, {{"images", images}});
 }
 
-absl::Status RunImagesRemove(cli::Session& session, const Words& names) {
+absl::Status RunImagesRemove(cli::Session& session, const Strings& names) {
   if (names.empty()) return BadArguments("give the names of pushed images");
   for (const std::string& name : names) {
     const size_t at = std::min(name.find('@'), name.size());

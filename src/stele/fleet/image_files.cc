@@ -45,7 +45,7 @@ absl::Status AddMembers(const fs::path& layer, const std::string& members, Strin
   return said.status();
 }
 
-absl::Status AddLayer(const fs::path& layer, const Words& directories, StringMap& files) {
+absl::Status AddLayer(const fs::path& layer, const Strings& directories, StringMap& files) {
   std::string listing;
   const absl::StatusOr<std::string> said = StreamProgram(
       {"tar", "--list", "--quoting-style=literal", "--file", layer}, [&](std::string_view output) {
@@ -54,7 +54,7 @@ absl::Status AddLayer(const fs::path& layer, const Words& directories, StringMap
       });
   if (!said.ok()) return said.status();
   std::string members;
-  for (const std::string& member : Words(absl::StrSplit(listing, '\n', absl::SkipEmpty()))) {
+  for (const std::string& member : Strings(absl::StrSplit(listing, '\n', absl::SkipEmpty()))) {
     const fs::path path = (fs::path("/") / member).lexically_normal();
     const auto has_it = [&](const std::string& top) {
       return path.native().starts_with(top + "/");
@@ -71,7 +71,7 @@ absl::Status AddLayer(const fs::path& layer, const Words& directories, StringMap
 
 }  // namespace
 
-absl::StatusOr<StringMap> FilesOfImage(const ArchivedImage& image, const Words& directories) {
+absl::StatusOr<StringMap> FilesOfImage(const ArchivedImage& image, const Strings& directories) {
   const absl::StatusOr<ImageConfig> config =
       ParseImageConfig(ContentOf(image.parts.at(image.record.id)));
   if (!config.ok()) return config.status();

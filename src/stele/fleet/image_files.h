@@ -6,6 +6,6 @@
 namespace stele::fleet {
 
 // The fingerprints of the regular files below these directories, by absolute path.
-absl::StatusOr<StringMap> FilesOfImage(const ArchivedImage& image, const Words& directories);
+absl::StatusOr<StringMap> FilesOfImage(const ArchivedImage& image, const Strings& directories);
 
 }  // namespace stele::fleet

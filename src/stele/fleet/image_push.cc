@@ -25,7 +25,7 @@ namespace {
 
 constexpr size_t kReceiversToTry = 3;
 
-absl::Status PushFailure(const std::string& what, const Words& failures) {
+absl::Status PushFailure(const std::string& what, const Strings& failures) {
   return cli::Failure(cli::kExitError,
                       Printable(absl::StrCat("nothing has changed, because ", what, ": ",
                                              absl::StrJoin(failures, "; "))));
@@ -144,7 +144,7 @@ absl::Status ImagePush::Send(const ArchivedImage& image) {
                        {absl::StrCat("no host runs that; build it for ", hosts[0]->arch,
                                      " with the service's `platform`, or with --platform")});
   }
-  Words failures;
+  Strings failures;
   size_t copies = 0;
   for (const Host* host : hosts) {
     if (copies == kImageCopies || failures.size() == kReceiversToTry) break;
@@ -173,7 +173,7 @@ absl::Status ImagePush::SendTo(const Host& host, const ArchivedImage& image) con
   for (const auto& [digest, file] : image.parts) sizes[digest] = std::filesystem::file_size(file);
   const absl::StatusOr<std::string> answer = PostTo(**agent, "/v1/images/missing", JsonText(sizes));
   if (!answer.ok()) return answer.status();
-  Words missing;
+  Strings missing;
   FromJson(Json::parse(*answer, nullptr, /*allow_exceptions=*/false), missing);
   std::erase_if(missing, [&](const std::string& digest) { return !image.parts.contains(digest); });
   int64_t total = 0;

@@ -25,7 +25,7 @@ namespace {
 // None if the user may not read it: a role for one job's key is enough to change that job.
 using VisibleFleet = std::optional<FleetState>;
 
-absl::StatusOr<VisibleFleet> FleetAround(cli::Session& session, const Words& jobs, Harm harm) {
+absl::StatusOr<VisibleFleet> FleetAround(cli::Session& session, const Strings& jobs, Harm harm) {
   absl::StatusOr<VisibleFleet> fleet = LoadFleetIfPermitted(session);
   if (!fleet.ok() || !*fleet) return fleet;
   if (absl::Status meant = CheckProjectOfJobs(**fleet, jobs, harm); !meant.ok()) return meant;
@@ -33,7 +33,7 @@ absl::StatusOr<VisibleFleet> FleetAround(cli::Session& session, const Words& job
 }
 
 // For commands that need the fleet only for this check, which no other directory can fail.
-absl::Status CheckInProjectDirectory(cli::Session& session, const Words& jobs, Harm harm) {
+absl::Status CheckInProjectDirectory(cli::Session& session, const Strings& jobs, Harm harm) {
   return ProjectOfWorkingDirectory().ok() ? FleetAround(session, jobs, harm).status()
                                           : absl::OkStatus();
 }
@@ -94,7 +94,7 @@ cli::Runner PrepareFleetRun(cli::FlagSet& flags) {
   auto deploy = std::make_shared<DeployFlags>();
   run->Register(flags);
   deploy->Register(flags);
-  return [run, deploy, &flags](cli::Session& session, const Words& arguments) {
+  return [run, deploy, &flags](cli::Session& session, const Strings& arguments) {
     if (flags.arguments_before_dash().value_or(arguments.size()) > 1) {
       return BadArguments(absl::StrCat("unexpected argument ", Quoted(arguments[1]),
                                        "; give the image with --image, and a command after --"));
@@ -118,7 +118,7 @@ cli::Runner PrepareFleetScale(cli::FlagSet& flags) {
   auto wait = std::make_shared<WaitFlags>();
   flags.Add("for", duration.get(), "Return to the former count after this time");
   wait->Register(flags);
-  return [duration, wait](cli::Session& session, const Words& arguments) {
+  return [duration, wait](cli::Session& session, const Strings& arguments) {
     if (arguments.size() != 2) return BadArguments("give a job and a count: scale web 8");
     const auto count = ParseCount(arguments[1]);
     if (!count.ok()) return count.status();
@@ -154,7 +154,7 @@ Job Restarted(const VisibleFleet& fleet, const Job& job) {
 cli::Runner PrepareFleetRestart(cli::FlagSet& flags) {
   auto wait = std::make_shared<WaitFlags>();
   wait->Register(flags);
-  return [wait](cli::Session& session, const Words& arguments) {
+  return [wait](cli::Session& session, const Strings& arguments) {
     if (arguments.size() != 1) return BadArguments("give the name of one job");
     const absl::StatusOr<VisibleFleet> fleet = FleetAround(session, arguments, Harm::kNone);
     if (!fleet.ok()) return fleet.status();
@@ -166,7 +166,7 @@ cli::Runner PrepareFleetRestart(cli::FlagSet& flags) {
 // The rollback of a migration would release the versions that wait for it onto the old schema.
 absl::Status WithdrawWaitingVersions(cli::Session& session, const FleetState& state,
                                      const std::string& migration) {
-  const Words names = UpdatesWaitingFor(state, migration);
+  const Strings names = UpdatesWaitingFor(state, migration);
   if (names.empty()) return absl::OkStatus();
   Transaction transaction;
   for (const std::string& name : names) {
@@ -224,7 +224,7 @@ cli::Runner PrepareFleetRollback(cli::FlagSet& flags) {
   auto deploy = std::make_shared<DeployFlags>();
   project->Register(flags);
   deploy->Register(flags);
-  return [project, deploy, &flags](cli::Session& session, const Words& arguments) {
+  return [project, deploy, &flags](cli::Session& session, const Strings& arguments) {
     const bool names_project = flags.IsGiven("project-name") || flags.IsGiven("file");
     if (arguments.size() != (names_project ? 0 : 1)) {
       return BadArguments(
@@ -243,12 +243,12 @@ cli::Runner PrepareFleetRollback(cli::FlagSet& flags) {
 cli::Runner PrepareFleetStop(cli::FlagSet& flags) {
   auto wait = std::make_shared<WaitFlags>();
   wait->Register(flags);
-  return [wait](cli::Session& session, const Words& arguments) {
+  return [wait](cli::Session& session, const Strings& arguments) {
     if (arguments.empty()) return BadArguments("give the names of the jobs to stop");
     if (absl::Status s = CheckInProjectDirectory(session, arguments, Harm::kPossible); !s.ok()) {
       return s;
     }
-    Words keys;
+    Strings keys;
     for (const std::string& name : arguments) {
       const std::string& key = keys.emplace_back(JobKey(name));
       // The guard holds if the job does not exist.

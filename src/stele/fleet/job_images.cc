@@ -104,7 +104,7 @@ absl::Status JobImages::CheckVolumes(cli::Session& session,
   const absl::StatusOr<ImagePush> hosts =
       state.ok() ? ImagePush::Begin(session, *state) : state.status();
   if (!hosts.ok()) return hosts.status();
-  Words failures;
+  Strings failures;
   for (const JobChange& change : changes) {
     const auto image = std::ranges::find_if(built_, [&change](const ArchivedImage& each) {
       return each.record.id == change.after.current.spec.container.image_id;

@@ -10,7 +10,7 @@
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
 #include "src/fleet/model/text.h"
-#include "src/fleet/model/visitor_ports.h"
+#include "src/fleet/model/traffic_ports.h"
 #include "src/fleet/model/volume_label.h"
 #include "src/fleet/scheduler/release_start.h"
 #include "src/stele/fleet/domains.h"
@@ -35,13 +35,13 @@ std::string CountText(const Job& job) {
 }
 
 // Names only, because values may be secrets.
-Words ChangedFields(const JobSpec& before, const JobSpec& after) {
+Strings ChangedFields(const JobSpec& before, const JobSpec& after) {
   std::set<std::string> fields;
   const Json old_values = SpecJson(before).flatten();
   const Json new_values = SpecJson(after).flatten();
   for (const Json* values : {&old_values, &new_values}) {
     for (const auto& [path, value] : values->items()) {
-      const Words parts = absl::StrSplit(path, '/');
+      const Strings parts = absl::StrSplit(path, '/');
       if (parts.size() > 2 && old_values.value(path, Json()) != new_values.value(path, Json())) {
         fields.insert(parts[1] == "container" ? parts[2] : parts[1]);
       }
@@ -57,7 +57,7 @@ Words ChangedFields(const JobSpec& before, const JobSpec& after) {
 void WarnOfRunningJob(const FleetState& state, const Job& job) {
   const ContainerSpec& spec = job.current.spec.container;
   for (const auto& [name, stored] : state.volumes) {
-    if (IsInForce(stored.volume) && Mounts(job.name, spec, stored.volume)) {
+    if (IsActive(stored.volume) && Mounts(job.name, spec, stored.volume)) {
       WarnOfInnerVolumes(state, stored.volume, "");
     }
   }
@@ -114,8 +114,8 @@ void DeployFlags::Register(cli::FlagSet& flags) {
 void PrintChange(const cli::Session& session, const JobChange& change, bool dry_run) {
   const Job& job = change.after;
   const char* result = !change.before ? "created" : *change.before == job ? "unchanged" : "updated";
-  const Words fields =
-      change.before ? ChangedFields(change.before->current.spec, job.current.spec) : Words();
+  const Strings fields =
+      change.before ? ChangedFields(change.before->current.spec, job.current.spec) : Strings();
   if (session.format() == cli::Format::kJson) {
     const Json json = {{"name", job.name},   {"result", result},
                        {"dry_run", dry_run}, {"version", job.current.number},
@@ -132,7 +132,7 @@ Judge RolloutJudge(const Job& written) { return std::bind_front(JudgeDeployment,
 
 absl::Status ConcludeJobs(cli::Session& session, const WaitFlags& flags, absl::Status awaited,
                           const std::vector<JobChange>& changes) {
-  Words on_network;
+  Strings on_network;
   for (const JobChange& change : changes) {
     if (!change.after.current.spec.container.networks.empty()) {
       on_network.push_back(change.after.name);
@@ -163,7 +163,7 @@ absl::Status ConcludeJobs(cli::Session& session, const WaitFlags& flags, absl::S
   return awaited;
 }
 
-std::vector<Judge> StopJudges(const Words& jobs) {
+std::vector<Judge> StopJudges(const Strings& jobs) {
   std::vector<Judge> judges;
   for (const std::string& name : jobs) {
     judges.emplace_back([name](Observation& seen) { return JudgeStop(name, seen.jobs[name]); });
@@ -171,13 +171,13 @@ std::vector<Judge> StopJudges(const Words& jobs) {
   return judges;
 }
 
-absl::Status DeleteKeys(cli::Session& session, const Words& keys) {
+absl::Status DeleteKeys(cli::Session& session, const Strings& keys) {
   std::vector<Transaction> chain;
   for (const std::string& key : keys) AppendToChain(chain, {{}, {{key, std::nullopt}}});
   return CommitChain(session, chain).status();
 }
 
-void PrintStopped(const cli::Session& session, const Words& jobs, bool dry_run) {
+void PrintStopped(const cli::Session& session, const Strings& jobs, bool dry_run) {
   for (const std::string& name : jobs) {
     const Json json = {{"name", name}, {"result", "stopped"}, {"dry_run", dry_run}};
     cli::Session::Write(session.format() == cli::Format::kJson

@@ -23,9 +23,9 @@ Judge RolloutJudge(const Job& written);
 absl::Status ConcludeJobs(cli::Session& session, const WaitFlags& flags, absl::Status awaited,
                           const std::vector<JobChange>& changes);
 
-std::vector<Judge> StopJudges(const Words& jobs);
+std::vector<Judge> StopJudges(const Strings& jobs);
 // In this order, and in as few transactions as possible.
-absl::Status DeleteKeys(cli::Session& session, const Words& keys);
-void PrintStopped(const cli::Session& session, const Words& jobs, bool dry_run);
+absl::Status DeleteKeys(cli::Session& session, const Strings& keys);
+void PrintStopped(const cli::Session& session, const Strings& jobs, bool dry_run);
 
 }  // namespace stele::fleet

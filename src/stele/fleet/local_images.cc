@@ -33,7 +33,7 @@ absl::Status ImageFailure(const std::string& what, const absl::Status& status) {
 }
 
 // Its output is progress, and must not mix with the command's own.
-absl::Status RunAloud(const Words& words, const Words& variables) {
+absl::Status RunAloud(const Strings& words, const Strings& variables) {
   const auto program = cli::ChildProgram::Start(words, variables, {.writes_to_errors = true});
   return program.ok() ? program->Wait() : program.status();
 }
@@ -108,7 +108,7 @@ absl::StatusOr<ArchivedImage> LocalImages::Build(const ImageBuild& build) {
   // Another build may take the name at any moment, and with Docker's containerd store the ID that a
   // build reports does not always name an image. So the image is exported by a tag of its own.
   const std::string own_tag = "localhost/stele-build:" + NewTicketSecret().substr(0, 16);
-  Words words = {builder_, "build", "--tag=" + build.image, "--tag=" + own_tag};
+  Strings words = {builder_, "build", "--tag=" + build.image, "--tag=" + own_tag};
   // Otherwise they drop HEALTHCHECK, and give the same source a new ID each time.
   if (Is("podman") || Is("buildah")) words.insert(words.end(), {"--format=docker", "--layers"});
   words.insert(words.end(), build.flags.begin(), build.flags.end());
@@ -143,9 +143,9 @@ absl::StatusOr<ArchivedImage> LocalImages::Save(const std::string& source,
   const absl::StatusOr<fs::path> archive = NewPath();
   if (!archive.ok()) return archive.status();
   std::fprintf(stderr, "%s: exporting\n", name.c_str());
-  const Words words = Is("buildah")
-                          ? Words{builder_, "push", source, "docker-archive:" + archive->string()}
-                          : Words{builder_, "save", "--output=" + archive->string(), source};
+  const Strings words =
+      Is("buildah") ? Strings{builder_, "push", source, "docker-archive:" + archive->string()}
+                    : Strings{builder_, "save", "--output=" + archive->string(), source};
   const absl::Status saved = RunProgram(words, absl::Hours(1)).status();
   if (!saved.ok()) return ImageFailure(absl::StrCat(builder_, " cannot export ", name), saved);
   absl::StatusOr<std::vector<ArchivedImage>> images = Read(*archive, name);
@@ -168,7 +168,7 @@ absl::StatusOr<std::vector<ArchivedImage>> LocalImages::Read(const std::string& 
   std::vector<ArchivedImage> images;
   std::set<std::string> names;
   for (const ArchivedImage& image : *found) {
-    const Words own = name.empty() ? image.names : Words{name};
+    const Strings own = name.empty() ? image.names : Strings{name};
     if (own.empty()) {
       return cli::Failure(cli::kExitError, "the archive does not name its image; add a name");
     }

@@ -34,8 +34,8 @@ constexpr size_t kMaxLogLine = 64 << 10;
 struct LogsFlags {
   bool follow = false;
   int64_t tail = -1;
-  bool is_aside = false;  // to the standard error, as text
-  Words* kept = nullptr;  // gets the lines in place of any output
+  bool is_aside = false;    // to the standard error, as text
+  Strings* kept = nullptr;  // gets the lines in place of any output
 };
 
 struct LogSource {
@@ -246,7 +246,7 @@ absl::Status PrintFormerLog(cli::Session& session, const FleetState& state,
                                    "; it is kept only of the latest instances that failed"));
 }
 
-absl::Status RunLogs(const LogsFlags& flags, cli::Session& session, const Words& arguments) {
+absl::Status RunLogs(const LogsFlags& flags, cli::Session& session, const Strings& arguments) {
   if (arguments.size() != 1) return BadArguments("give the name of one job or instance");
   const std::string& name = arguments[0];
   absl::StatusOr<FleetState> state = LoadFleet(session);
@@ -268,7 +268,7 @@ cli::Runner PrepareLogs(cli::FlagSet& set) {
   set.Add("follow", &flags->follow, "Keep printing new lines, also of new instances");
   set.Shorthand('f');
   set.Add("tail", &flags->tail, "Start with this many lines of each instance; -1 means all");
-  return [flags](cli::Session& session, const Words& arguments) {
+  return [flags](cli::Session& session, const Strings& arguments) {
     return RunLogs(*flags, session, arguments);
   };
 }
@@ -313,7 +313,7 @@ Json LogsJson(const cli::Session& session, const std::string& secret, const Flee
   }
   Json logs = Json::array();
   for (const LogSource& source : sources) {
-    Words lines;
+    Strings lines;
     int64_t count = 0;
     const absl::Status status =
         LogReader(session, secret).Read(source, {.tail = kLines, .kept = &lines}, count);

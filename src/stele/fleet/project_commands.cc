@@ -92,7 +92,7 @@ class ApplyCommand {
     deploy_.Register(flags);
   }
 
-  absl::Status Run(cli::Session& session, const Words& arguments) {
+  absl::Status Run(cli::Session& session, const Strings& arguments) {
     if (!arguments.empty()) return BadArguments("give Compose files with -f");
     ComposeOptions options = project_.Options();
     options.builds = builds_;
@@ -256,7 +256,7 @@ class ApplyCommand {
     }
     installation_ = *std::move(installation);
     changes_.clear();
-    request_ = {.project = file.project, .removed = prunes_ ? installation_.orphans : Words()};
+    request_ = {.project = file.project, .removed = prunes_ ? installation_.orphans : Strings()};
     for (size_t i = 0; i < installation_.jobs.size(); ++i) {
       JobRequest& request = installation_.jobs[i];
       absl::Status pinned = PinImage(file, file.jobs[i].name, state, request);
@@ -349,7 +349,7 @@ class ApplyCommand {
 cli::Runner PrepareFleetApply(cli::FlagSet& flags) {
   auto command = std::make_shared<ApplyCommand>();
   command->Register(flags);
-  return [command](cli::Session& session, const Words& arguments) {
+  return [command](cli::Session& session, const Strings& arguments) {
     return command->Run(session, arguments);
   };
 }
@@ -357,7 +357,7 @@ cli::Runner PrepareFleetApply(cli::FlagSet& flags) {
 // A release that the user may not delete pauses when its jobs are gone.
 absl::Status DeleteProject(cli::Session& session, const FleetState& state,
                            const std::string& name) {
-  Words keys;
+  Strings keys;
   for (const std::string& job : JobsOfProject(state, name)) keys.push_back(JobKey(job));
   if (!state.projects.contains(name) || !MayWrite(session, ReleaseKey(name))) {
     return DeleteKeys(session, keys);
@@ -378,13 +378,13 @@ cli::Runner PrepareFleetDown(cli::FlagSet& flags) {
   auto deploy = std::make_shared<DeployFlags>();
   project->Register(flags);
   deploy->Register(flags);
-  return [project, deploy](cli::Session& session, const Words& arguments) {
+  return [project, deploy](cli::Session& session, const Strings& arguments) {
     if (!arguments.empty()) return BadArguments("give the project with -p, or its file with -f");
     const absl::StatusOr<std::string> name = ReadProjectName(project->Options());
     if (!name.ok()) return InvalidInput(name.status());
     const absl::StatusOr<FleetState> state = LoadFleet(session);
     if (!state.ok()) return state.status();
-    const Words jobs = JobsOfProject(*state, *name);
+    const Strings jobs = JobsOfProject(*state, *name);
     const StoredProject* stored = ProjectNamed(*state, *name);
     if (jobs.empty() && stored == nullptr) {
       return cli::Failure(

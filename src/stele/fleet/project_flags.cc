@@ -39,7 +39,7 @@ ComposeOptions ProjectFlags::Options() const {
     options.environment.insert(
         std::pair<std::string, std::string>(absl::StrSplit(*variable, absl::MaxSplits('=', 1))));
   }
-  const Words files = files_.empty() ? FilesInEnvironment(options) : files_;
+  const Strings files = files_.empty() ? FilesInEnvironment(options) : files_;
   options.path = files.empty() ? DefaultFile() : files.front();
   if (!files.empty()) options.later_paths.assign(files.begin() + 1, files.end());
   return options;
@@ -58,10 +58,10 @@ absl::StatusOr<std::string> ProjectOfWorkingDirectory() {
   return ReadProjectName(ProjectFlags().Options());
 }
 
-absl::Status CheckProjectOfJobs(const FleetState& state, const Words& jobs, Harm harm) {
+absl::Status CheckProjectOfJobs(const FleetState& state, const Strings& jobs, Harm harm) {
   const absl::StatusOr<std::string> project = ProjectOfWorkingDirectory();
   if (!project.ok()) return absl::OkStatus();
-  const Words own_jobs = JobsOfProject(state, *project);
+  const Strings own_jobs = JobsOfProject(state, *project);
   const bool is_deployed =
       !own_jobs.empty() || std::ranges::any_of(state.volumes, [&](const auto& each) {
         return each.second.volume.project == *project;

@@ -17,7 +17,7 @@ class ProjectFlags {
   void WarnOfOverride() const;
 
  private:
-  Words files_;
+  Strings files_;
   ComposeOptions options_;
 };
 
@@ -28,6 +28,6 @@ enum class Harm { kNone, kPossible };
 
 // The project of the working directory may have a service with the name of one of these jobs,
 // while the job is another project's. That is an error if harm is possible, and else a warning.
-absl::Status CheckProjectOfJobs(const FleetState& state, const Words& jobs, Harm harm);
+absl::Status CheckProjectOfJobs(const FleetState& state, const Strings& jobs, Harm harm);
 
 }  // namespace stele::fleet

@@ -38,8 +38,8 @@ absl::Status CheckCanReturn(const FleetState& state, const Job& old) {
 
 struct RollbackReport {
   std::vector<JobChange> changes;
-  Words stopped;
-  Words warnings;
+  Strings stopped;
+  Strings warnings;
 };
 
 absl::StatusOr<RollbackReport> ReviewRollback(const FleetState& state,

@@ -91,10 +91,10 @@ Json JobJson(const std::string& name, const JobOverview& overview, absl::Time no
   return json;
 }
 
-Words JobRow(const std::string& name, const JobOverview& overview, absl::Time now) {
+Strings JobRow(const std::string& name, const JobOverview& overview, absl::Time now) {
   if (overview.job == nullptr) return {name, JobState(overview, now)};
   const Job& job = *overview.job;
-  Words notes = {job.reason};
+  Strings notes = {job.reason};
   if (!job.failed_instance.empty()) {
     notes.push_back("see `stele fleet logs " + job.failed_instance + "`");
   }
@@ -120,7 +120,7 @@ Words JobRow(const std::string& name, const JobOverview& overview, absl::Time no
 }
 
 void AddInstanceRows(const std::string& name, const JobOverview& overview,
-                     std::vector<Words>& rows) {
+                     std::vector<Strings>& rows) {
   for (const InstanceOverview& instance : overview.instances) {
     const Assignment& assignment = *instance.assignment;
     const std::string address = FirstAddress(instance);
@@ -137,7 +137,7 @@ void AddInstanceRows(const std::string& name, const JobOverview& overview,
   add(overview.unmoved, "replaced");
 }
 
-absl::Status RunPs(cli::Session& session, const Words& names) {
+absl::Status RunPs(cli::Session& session, const Strings& names) {
   const absl::StatusOr<FleetState> state = LoadFleet(session);
   if (!state.ok()) return state.status();
   const absl::Time now = absl::Now();
@@ -146,8 +146,8 @@ absl::Status RunPs(cli::Session& session, const Words& names) {
   for (const std::string& name : names) {
     if (!overviews.contains(name)) return NoSuchJob(name);
   }
-  std::vector<Words> jobs = {{"JOB", "STATE", "READY", "VERSION", "IMAGE", "ENDS", "MESSAGE"}};
-  std::vector<Words> instances = {
+  std::vector<Strings> jobs = {{"JOB", "STATE", "READY", "VERSION", "IMAGE", "ENDS", "MESSAGE"}};
+  std::vector<Strings> instances = {
       {"INSTANCE", "STATE", "HOST", "ADDRESS", "VERSION", "RESTARTS", "MESSAGE"}};
   Json json = {{"jobs", Json::array()}};
   for (const auto& [name, overview] : overviews) {

@@ -23,7 +23,7 @@ constexpr absl::Duration kRoutineTestTime = absl::Seconds(10);
 constexpr absl::Duration kSilencePatience = absl::Seconds(15);
 constexpr absl::Duration kAnswerTimeout = absl::Minutes(1);
 
-Findings FindingsWith(Impact impact, const FleetState& state, const Words& jobs) {
+Findings FindingsWith(Impact impact, const FleetState& state, const Strings& jobs) {
   std::vector<Reach> reaches;
   for (const std::string& job : jobs) reaches.push_back(ReachOf(state, job));
   Findings findings = NetworkFindings(state);
@@ -35,7 +35,7 @@ Findings FindingsWith(Impact impact, const FleetState& state, const Words& jobs)
 }
 
 // The hosts that the jobs need, that can test, and that have not answered the request yet.
-std::set<std::string> HostsToHear(const FleetState& state, const Words& jobs, int64_t request) {
+std::set<std::string> HostsToHear(const FleetState& state, const Strings& jobs, int64_t request) {
   std::set<std::string> names;
   for (const std::string& job : jobs) {
     const Reach reach = ReachOf(state, job);
@@ -65,7 +65,7 @@ int64_t RequestTest(cli::Session& session) {
 }
 
 // Leaves the records with the results in `state`.
-absl::Status TestNetwork(cli::Session& session, const Words& jobs, FleetState& state) {
+absl::Status TestNetwork(cli::Session& session, const Strings& jobs, FleetState& state) {
   const int64_t request = RequestTest(session);
   const client::TimeLimit limit(kAnswerTimeout);
   const client::TimeLimit quiet(absl::Seconds(2));
@@ -100,7 +100,7 @@ void PrintFindings(const char* label, const Findings& findings) {
   if (findings.size() > kMaxShown) std::fprintf(stderr, "`stele status` lists more.\n");
 }
 
-absl::Status CheckReachable(cli::Session& session, FleetState state, const Words& jobs) {
+absl::Status CheckReachable(cli::Session& session, FleetState state, const Strings& jobs) {
   const client::TimeLimit patience(kSilencePatience);
   Findings broken = FindingsWith(Impact::kBroken, state, jobs);
   // A fault must show twice, because a host may have been changing its rules.
@@ -119,7 +119,7 @@ absl::Status CheckReachable(cli::Session& session, FleetState state, const Words
                       "as that is fixed");
 }
 
-void WarnOfNetwork(const FleetState& state, const Words& jobs) {
+void WarnOfNetwork(const FleetState& state, const Strings& jobs) {
   PrintFindings("Problem", FindingsWith(Impact::kBroken, state, jobs));
 }
 

@@ -10,9 +10,9 @@ namespace stele::fleet {
 void PrintFindings(const char* label, const Findings& findings);
 
 // Fails, with the fix, if a test that began after the call finds one of the jobs cut off.
-absl::Status CheckReachable(cli::Session& session, FleetState state, const Words& jobs);
+absl::Status CheckReachable(cli::Session& session, FleetState state, const Strings& jobs);
 
 // Prints the fixes for what the last tests have found, which may explain why the jobs failed.
-void WarnOfNetwork(const FleetState& state, const Words& jobs);
+void WarnOfNetwork(const FleetState& state, const Strings& jobs);
 
 }  // namespace stele::fleet

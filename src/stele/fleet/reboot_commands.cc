@@ -34,14 +34,14 @@ struct LockFlags {
   supervisor::Options program = {.policy = {.role = supervisor::Role::kTask}};
   std::string time_zone = "UTC";
   FleetLockOptions server;
-  Words members;
+  Strings members;
 };
 
 // What a command works with.
 struct Invocation {
   const LockFlags& flags;
   cli::Session& session;
-  const Words& arguments;
+  const Strings& arguments;
   const RebootLock& lock;
   const supervisor::Wakeups& wakeups;
 };
@@ -78,7 +78,7 @@ Json GroupJson(const Group& group) {
   return json;
 }
 
-void AddGroupRows(const Group& group, std::vector<Words>& rows) {
+void AddGroupRows(const Group& group, std::vector<Strings>& rows) {
   const std::string slots = absl::StrCat(group.holders.size(), "/", group.max);
   const std::string window =
       group.windows.empty()
@@ -96,7 +96,7 @@ absl::Status ShowStatus(const Invocation& call) {
   if (!call.arguments.empty()) return Usage("reboot-lock status takes no arguments; use --group");
   const absl::StatusOr<LockState> state = call.lock.Read();
   if (!state.ok()) return LockFailure(call, state.status());
-  std::vector<Words> rows = {{"GROUP", "HELD", "HOLDER", "MEMBER", "SINCE", "WINDOW"}};
+  std::vector<Strings> rows = {{"GROUP", "HELD", "HOLDER", "MEMBER", "SINCE", "WINDOW"}};
   Json json = Json::array();
   for (const Group& group : state->groups) {
     if (!call.flags.group.empty() && group.name != call.flags.group) continue;
@@ -166,15 +166,15 @@ absl::Status SetWindow(const Invocation& call) {
   if (call.arguments.empty()) {
     return Usage(R"(reboot-lock set-window takes windows such as "Sat 02:00-05:00", or always)");
   }
-  const Words windows = call.arguments == Words{"always"} ? Words() : call.arguments;
+  const Strings windows = call.arguments == Strings{"always"} ? Strings() : call.arguments;
   return LockFailure(call, call.lock.SetWindows(call.flags.group, windows, call.flags.time_zone));
 }
 
 // These commands return before the host goes down, so their success must not release the lock.
-bool MentionsReboot(const Words& command) {
-  const Words names = {"reboot",   "soft-reboot", "--reboot", "shutdown",
-                       "poweroff", "halt",        "kexec"};
-  const Words words =
+bool MentionsReboot(const Strings& command) {
+  const Strings names = {"reboot",   "soft-reboot", "--reboot", "shutdown",
+                         "poweroff", "halt",        "kexec"};
+  const Strings words =
       absl::StrSplit(absl::StrJoin(command, " "), absl::ByAnyChar(" \t\n/;&|()'\""));
   return std::ranges::find_first_of(words, names) != words.end();
 }
@@ -223,7 +223,7 @@ absl::Status Serve(const Invocation& call) {
     return Usage("TLS needs both --cert-file and --key-file");
   }
   for (const std::string& pair : call.flags.members) {
-    const Words parts = absl::StrSplit(pair, '=', absl::SkipEmpty());
+    const Strings parts = absl::StrSplit(pair, '=', absl::SkipEmpty());
     if (parts.size() != 2) return Usage("--member " + Quoted(pair) + " must be ID=MEMBER");
     options.members[parts[0]] = parts[1];
   }
@@ -284,7 +284,7 @@ std::function<cli::Runner(cli::FlagSet&)> Prepare(void (*add_flags)(cli::FlagSet
   return [=](cli::FlagSet& set) -> cli::Runner {
     auto flags = std::make_shared<LockFlags>();
     add_flags(set, *flags);
-    return [=](cli::Session& session, const Words& arguments) {
+    return [=](cli::Session& session, const Strings& arguments) {
       if (signals == Signals::kHandled) supervisor::Wakeups::BlockStopSignals();
       const supervisor::Wakeups wakeups;
       const auto client = session.client();

@@ -44,12 +44,12 @@ ReleaseRunner::ReleaseRunner(cli::Session& session, const FleetState& state, std
 void ReleaseRunner::PrintSteps() const {
   const Release& release = *project_.release;
   if (release.HasEnded()) return;
-  Words steps;
-  Words stops;
+  Strings steps;
+  Strings stops;
   for (const ReleaseStep& step : release.steps) {
     const std::string work = WorkOf(project_, step);
     if (work.empty()) continue;
-    Words& list = work == "stop" ? stops : steps;
+    Strings& list = work == "stop" ? stops : steps;
     list.insert(release.is_rollback ? list.begin() : list.end(), work + " " + step.job);
   }
   steps.insert(steps.end(), stops.begin(), stops.end());

@@ -40,10 +40,10 @@ class FlagValues {
   absl::Status status_;
 };
 
-StringMap VariablesOf(const Words& settings, FlagValues& values) {
+StringMap VariablesOf(const Strings& settings, FlagValues& values) {
   StringMap variables;
   for (const std::string& setting : settings) {
-    const Words parts = absl::StrSplit(setting, absl::MaxSplits('=', 1));
+    const Strings parts = absl::StrSplit(setting, absl::MaxSplits('=', 1));
     const char* value = parts.size() == 2 ? parts[1].c_str() : std::getenv(setting.c_str());
     if (value == nullptr) values.Refuse("env", Quoted(setting) + " is not set; give NAME=VALUE");
     if (value != nullptr) variables[parts[0]] = value;
@@ -101,7 +101,7 @@ void RunFlags::Register(cli::FlagSet& flags) {
             "How long a new instance must be healthy before the update goes on");
 }
 
-absl::StatusOr<JobRequest> RunFlags::RequestOf(const Words& arguments) const {
+absl::StatusOr<JobRequest> RunFlags::RequestOf(const Strings& arguments) const {
   using Condition = RestartPolicy::Condition;
   using Pull = ContainerSpec::Pull;
   JobRequest request = request_;
@@ -119,7 +119,7 @@ absl::StatusOr<JobRequest> RunFlags::RequestOf(const Words& arguments) const {
   if (!stop_grace_.empty()) {
     container.stop_grace = values.Take("stop-grace", ParseTimeSpan(stop_grace_));
   }
-  if (!entrypoint_.empty()) container.entrypoint = Words{entrypoint_};
+  if (!entrypoint_.empty()) container.entrypoint = Strings{entrypoint_};
   if (!health_command_.empty()) container.health.command = {"/bin/sh", "-c", health_command_};
   if (!spread_by_.empty()) request.spec.placement.spread_by = AttributeNamed(spread_by_);
   container.environment = VariablesOf(environment_, values);

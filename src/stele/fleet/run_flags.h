@@ -14,7 +14,7 @@ class RunFlags {
   void Register(cli::FlagSet& flags);
 
   // `arguments` are the job's name and its command. The request is valid.
-  absl::StatusOr<JobRequest> RequestOf(const Words& arguments) const;
+  absl::StatusOr<JobRequest> RequestOf(const Strings& arguments) const;
 
  private:
   // The flags that need no parsing point into it.
@@ -29,11 +29,11 @@ class RunFlags {
   std::string stop_grace_;
   std::string health_command_;
   std::string spread_by_;
-  Words ports_;
-  Words environment_;
-  Words mounts_;
-  Words constraints_;
-  Words networks_;
+  Strings ports_;
+  Strings environment_;
+  Strings mounts_;
+  Strings constraints_;
+  Strings networks_;
 };
 
 // The value of --for; none if it is empty.

@@ -13,7 +13,7 @@
 namespace stele::fleet {
 
 status::Finding PrintableFinding(const Finding& finding) {
-  Words lines = absl::StrSplit(finding.fix, '\n');
+  Strings lines = absl::StrSplit(finding.fix, '\n');
   for (std::string& line : lines) line = Printable(line);
   return {Printable(finding.kind), Printable(finding.subject), Printable(finding.text),
           absl::StrJoin(lines, "\n    "), finding.is_problem};

@@ -92,7 +92,7 @@ absl::Status RequireLego(cli::Session& session, FleetState state, const std::str
 }
 
 // Ends the pauses after failures.
-std::vector<Write> RetriesOf(const FleetState& state, const Words& domains) {
+std::vector<Write> RetriesOf(const FleetState& state, const Strings& domains) {
   std::vector<Write> writes;
   for (const auto& [domain, order] : state.tls.orders) {
     const bool is_running =
@@ -108,7 +108,7 @@ struct EnableFlags {
   std::string email;
   std::string acme;
   std::string acme_ca;
-  Words proxies;
+  Strings proxies;
   bool proxy_protocol = false;
   WaitFlags wait;
   const cli::FlagSet* set = nullptr;
@@ -156,7 +156,7 @@ struct EnableFlags {
 };
 
 absl::Status RunEnable(const EnableFlags& flags, cli::Session& session, const FleetState& state,
-                       const Words& arguments) {
+                       const Strings& arguments) {
   if (!arguments.empty()) {
     return BadArguments("enable takes no argument; it applies to all domains");
   }
@@ -180,7 +180,7 @@ absl::Status RunEnable(const EnableFlags& flags, cli::Session& session, const Fl
 }
 
 absl::Status RunDisable(const WaitFlags& flags, cli::Session& session, const FleetState& state,
-                        const Words& arguments) {
+                        const Strings& arguments) {
   if (!arguments.empty()) return BadArguments("disable takes no argument");
   std::vector<Write> writes = {{kTlsSettingsKey, std::nullopt}};
   for (const auto& [domain, order] : state.tls.orders) {
@@ -195,7 +195,7 @@ absl::Status RunDisable(const WaitFlags& flags, cli::Session& session, const Fle
   return AwaitCertificates(session, flags, [](const DomainState&) { return true; });
 }
 
-absl::StatusOr<Words> DomainNames(Words names) {
+absl::StatusOr<Strings> DomainNames(Strings names) {
   if (names.empty()) {
     return BadArguments("give the name of a domain; `stele fleet domains` lists them");
   }
@@ -208,7 +208,7 @@ absl::StatusOr<Words> DomainNames(Words names) {
   return names;
 }
 
-absl::Status AwaitNames(cli::Session& session, const WaitFlags& flags, const Words& names) {
+absl::Status AwaitNames(cli::Session& session, const WaitFlags& flags, const Strings& names) {
   return AwaitCertificates(session, flags, [&names](const DomainState& domain) {
     const std::string parent =
         domain.name.substr(std::min(domain.name.find('.'), domain.name.size()));
@@ -243,8 +243,8 @@ struct AddFlags {
 };
 
 absl::Status RunAdd(const AddFlags& flags, cli::Session& session, const FleetState& state,
-                    const Words& arguments) {
-  const absl::StatusOr<Words> names = DomainNames(arguments);
+                    const Strings& arguments) {
+  const absl::StatusOr<Strings> names = DomainNames(arguments);
   if (!names.ok()) return names.status();
   if (flags.certificate.empty()) return BadArguments("give the certificate with --cert-file");
   const absl::StatusOr<std::string> chain = ReadPemFile("--cert-file", flags.certificate);
@@ -284,8 +284,8 @@ absl::Status RunAdd(const AddFlags& flags, cli::Session& session, const FleetSta
 }
 
 absl::Status RunTlsRemove(const WaitFlags& flags, cli::Session& session, const FleetState& state,
-                          const Words& arguments) {
-  const absl::StatusOr<Words> names = DomainNames(arguments);
+                          const Strings& arguments) {
+  const absl::StatusOr<Strings> names = DomainNames(arguments);
   if (!names.ok()) return names.status();
   std::vector<Write> writes;
   for (const std::string& name : *names) {
@@ -302,8 +302,8 @@ absl::Status RunTlsRemove(const WaitFlags& flags, cli::Session& session, const F
 }
 
 absl::Status RunRetry(const WaitFlags& flags, cli::Session& session, const FleetState& state,
-                      const Words& arguments) {
-  const absl::StatusOr<Words> names = DomainNames(arguments);
+                      const Strings& arguments) {
+  const absl::StatusOr<Strings> names = DomainNames(arguments);
   if (!names.ok()) return names.status();
   const std::vector<DomainState> domains = DomainStates(state, absl::Now());
   for (const std::string& name : *names) {

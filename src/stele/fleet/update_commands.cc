@@ -36,7 +36,7 @@ struct GroupView {
   std::optional<Rollout> rollout = {};
   int64_t revision = 0;  // of the rollout's key
   Sightings hosts = {};
-  Words warnings = {};
+  Strings warnings = {};
 };
 
 absl::Status Refuse(const std::string& message) {
@@ -166,7 +166,7 @@ using TimeFormat = std::string (*)(absl::Time);
 
 // Adds a host's row and its JSON.
 void DescribeHost(const GroupView& group, const std::string& name, TimeFormat time_text,
-                  std::vector<Words>& rows, Json& list) {
+                  std::vector<Strings>& rows, Json& list) {
   const Sighting& host = group.hosts.at(name);
   const HostReport report = host.report.value_or(HostReport());
   const Turn* turn = group.rollout ? group.rollout->TurnOf(name) : nullptr;
@@ -199,7 +199,7 @@ void DescribeHost(const GroupView& group, const std::string& name, TimeFormat ti
 }
 
 // Adds the hosts' rows, and returns the group's JSON.
-Json DescribeGroup(const GroupView& group, TimeFormat time_text, std::vector<Words>& rows) {
+Json DescribeGroup(const GroupView& group, TimeFormat time_text, std::vector<Strings>& rows) {
   Json json;
   json["group"] = group.name;
   json["hosts"] = Json::array();
@@ -217,7 +217,7 @@ Json DescribeGroup(const GroupView& group, TimeFormat time_text, std::vector<Wor
 }
 
 std::string StatusText(const GroupView& group, bool as_json) {
-  std::vector<Words> rows = {{"HOST", "STATE", "SLOT", "VERSION", "STEP", "MESSAGE"}};
+  std::vector<Strings> rows = {{"HOST", "STATE", "SLOT", "VERSION", "STEP", "MESSAGE"}};
   const TimeFormat without_offset = [](absl::Time time) {
     return text::TimeText(time, text::LocalZone(), /*with_offset=*/false);
   };
@@ -308,7 +308,7 @@ std::function<cli::Runner(cli::FlagSet&)> PrepareUpdate(absl::Status (*run)(cli:
     auto flags = std::make_shared<UpdateFlags>();
     if (add_flags != nullptr) add_flags(set, *flags);
     set.Add("group", &flags->group, "Group of hosts");
-    return [=](cli::Session& session, const Words& arguments) {
+    return [=](cli::Session& session, const Strings& arguments) {
       if (!arguments.empty()) {
         return BadArguments("unexpected argument " + Quoted(arguments[0]) + "; see --help");
       }
@@ -351,7 +351,7 @@ absl::StatusOr<Json> RolloutsJson(client::Client& client) {
         update::LoadGroup(client, entry.key.substr(sizeof(update::kRolloutsPrefix) - 1));
     if (!group.ok()) return group.status();
     if (!group->rollout) continue;
-    std::vector<Words> rows;
+    std::vector<Strings> rows;
     list.push_back(update::DescribeGroup(
         *group, [](absl::Time time) { return text::TimeText(time); }, rows));
     list.back()["headline"] = update::Headline(*group);

@@ -55,7 +55,7 @@ std::string StateOf(const FleetState& state, const Volume& volume) {
 }
 
 std::string NotesOn(const FleetState& state, const Volume& volume) {
-  Words notes = {volume.problem};
+  Strings notes = {volume.problem};
   if (volume.bytes != 0) notes.push_back(cli::FormatByteSize(static_cast<uint64_t>(volume.bytes)));
   if (volume.pending) notes.emplace_back("getting new data");
   if (!volume.moved_to.empty()) notes.push_back("moved to " + volume.moved_to);
@@ -63,7 +63,7 @@ std::string NotesOn(const FleetState& state, const Volume& volume) {
     notes.push_back(absl::StrCat(volume.released ? "set aside by " : "from ", volume.cause, " at ",
                                  cli::OutputTime(volume.changed_at)));
   }
-  if (IsInForce(volume)) {
+  if (IsActive(volume)) {
     for (const Volume& rival : RivalsOf(state, volume)) {
       if (rival.host != volume.host) notes.push_back("another copy is on " + rival.host);
     }
@@ -78,14 +78,14 @@ std::string NotesOn(const FleetState& state, const Volume& volume) {
   return absl::StrJoin(notes, "; ");
 }
 
-absl::Status RunVolumes(cli::Session& session, const Words& arguments) {
+absl::Status RunVolumes(cli::Session& session, const Strings& arguments) {
   if (!arguments.empty()) {
     return BadArguments("volumes takes no argument; `stele fleet --help` lists its commands");
   }
   const absl::StatusOr<FleetState> state = LoadFleet(session);
   if (!state.ok()) return state.status();
   const auto or_dash = [](const std::string& text) { return text.empty() ? "-" : text; };
-  std::vector<Words> rows = {{"VOLUME", "HOST", "STATE", "PROJECT", "JOBS", "FOR", "MESSAGE"}};
+  std::vector<Strings> rows = {{"VOLUME", "HOST", "STATE", "PROJECT", "JOBS", "FOR", "MESSAGE"}};
   for (const auto& [name, stored] : state->volumes) {
     const Volume& volume = stored.volume;
     rows.push_back({volume.name, volume.host, StateOf(*state, volume), or_dash(volume.project),
@@ -95,7 +95,8 @@ absl::Status RunVolumes(cli::Session& session, const Words& arguments) {
   return cli::PrintListing(session, rows, {{"volumes", VolumesJson(*state)}});
 }
 
-absl::StatusOr<std::vector<StoredVolume>> CopiesNamed(const FleetState& state, const Words& names) {
+absl::StatusOr<std::vector<StoredVolume>> CopiesNamed(const FleetState& state,
+                                                      const Strings& names) {
   if (names.empty()) {
     return BadArguments("give the name of a volume; `stele fleet volumes` lists them");
   }
@@ -113,14 +114,15 @@ absl::StatusOr<std::vector<StoredVolume>> CopiesNamed(const FleetState& state, c
 }
 
 // The one copy of each name that is meant.
-absl::StatusOr<std::vector<StoredVolume>> ChosenCopies(const FleetState& state, const Words& names,
+absl::StatusOr<std::vector<StoredVolume>> ChosenCopies(const FleetState& state,
+                                                       const Strings& names,
                                                        const std::string& host) {
   std::vector<StoredVolume> chosen;
   if (names.empty()) return CopiesNamed(state, names);
   for (const std::string& name : std::set(names.begin(), names.end())) {
     absl::StatusOr<std::vector<StoredVolume>> copies = CopiesNamed(state, {name});
     if (!copies.ok()) return copies;
-    Words hosts;
+    Strings hosts;
     for (const StoredVolume& copy : *copies) hosts.push_back(copy.volume.host);
     std::erase_if(*copies, [&](const StoredVolume& copy) {
       return !host.empty() && copy.volume.host != host;
@@ -155,7 +157,7 @@ void Say(const Volume& volume, const std::string& text) {
 }
 
 absl::Status RunRelease(const VolumeFlags& flags, cli::Session& session, const FleetState& state,
-                        const Words& names) {
+                        const Strings& names) {
   const auto copies = ChosenCopies(state, names, flags.host);
   if (!copies.ok()) return copies.status();
   Transaction transaction;
@@ -259,7 +261,7 @@ std::string ReplacedVolumeOf(const FleetState& state, const std::string& name) {
 // No job mounts such a copy by its name, so its data is copied back, and the present data set
 // aside.
 absl::Status UseReplaced(const std::string& host, cli::Session& session, const FleetState& state,
-                         const Words& names) {
+                         const Strings& names) {
   const auto kept = ChosenCopies(state, names, host);
   if (!kept.ok()) return kept.status();
   Transfer transfer = {Transfer::Action::kCopy};
@@ -325,7 +327,7 @@ absl::Status AwaitUse(cli::Session& session, const FleetState& before,
 }
 
 absl::Status RunUse(const VolumeFlags& flags, cli::Session& session, const FleetState& state,
-                    const Words& arguments) {
+                    const Strings& arguments) {
   if (flags.host.empty() || arguments.empty()) {
     return BadArguments("give the volumes, and their host with --host");
   }
@@ -356,7 +358,7 @@ absl::Status RunUse(const VolumeFlags& flags, cli::Session& session, const Fleet
 }
 
 absl::Status RunRemove(const VolumeFlags& flags, cli::Session& session, const FleetState& state,
-                       const Words& names) {
+                       const Strings& names) {
   const auto copies = ChosenCopies(state, names, flags.host);
   if (!copies.ok()) return copies.status();
   Transaction transaction;
@@ -369,7 +371,7 @@ absl::Status RunRemove(const VolumeFlags& flags, cli::Session& session, const Fl
                                        " does not follow this store, and may be using ",
                                        volume.name, "; see `stele fleet hosts`"));
     }
-    const Words jobs = volume.released ? Words() : JobsWith(state, volume);
+    const Strings jobs = volume.released ? Strings() : JobsWith(state, volume);
     const bool is_up = state.hosts.contains(volume.host);
     const std::string user = !jobs.empty() ? jobs.front()
                              : is_up       ? InstanceWith(state, volume)
@@ -405,18 +407,18 @@ absl::Status RunRemove(const VolumeFlags& flags, cli::Session& session, const Fl
 }
 
 std::function<cli::Runner(cli::FlagSet&)> PrepareVolumeChange(
-    absl::Status (*run)(const VolumeFlags&, cli::Session&, const FleetState&, const Words&),
+    absl::Status (*run)(const VolumeFlags&, cli::Session&, const FleetState&, const Strings&),
     const char* yes_help) {
   return [run, yes_help](cli::FlagSet& set) -> cli::Runner {
     auto flags = std::make_shared<VolumeFlags>();
     set.Add("host", &flags->host, "The host of the copy that is meant");
     if (yes_help != nullptr) set.Add("yes", &flags->is_confirmed, yes_help);
-    return [run, flags](cli::Session& session, const Words& arguments) {
+    return [run, flags](cli::Session& session, const Strings& arguments) {
       // Agents also write to the records.
       for (int attempts = 5;;) {
         const absl::StatusOr<FleetState> state = LoadFleet(session);
         if (!state.ok()) return state.status();
-        Words names = arguments;
+        Strings names = arguments;
         for (std::string& name : names) {
           std::set<std::string> meant;
           for (const Volume& copy : CopiesCalled(*state, name, "")) meant.insert(copy.name);

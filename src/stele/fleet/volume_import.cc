@@ -115,7 +115,7 @@ absl::Status ImportLargePaths(cli::Session& session, const FleetState& state,
                               bool dry_run) {
   if (paths.empty()) return absl::OkStatus();
   FleetState applied = state;
-  Words jobs;
+  Strings jobs;
   for (const JobChange& change : changes) {
     applied.jobs[jobs.emplace_back(change.after.name)].job = change.after;
   }

@@ -39,7 +39,7 @@ constexpr int64_t kTransferTtlSeconds = 10;
 class StepDisplay {
  public:
   void Show(const std::string& host, const std::string& frame) {
-    const Words parts = absl::StrSplit(frame, absl::MaxSplits(' ', 2));
+    const Strings parts = absl::StrSplit(frame, absl::MaxSplits(' ', 2));
     int64_t done = 0;
     int64_t total = 0;
     if (parts.size() < 3 || !absl::SimpleAtoi(parts[0], &done) ||
@@ -64,7 +64,7 @@ class StepDisplay {
   std::optional<cli::Progress> bar_;
 };
 
-Words JobsOfCopies(const FleetState& state, const std::vector<Volume>& copies) {
+Strings JobsOfCopies(const FleetState& state, const std::vector<Volume>& copies) {
   std::set<std::string> jobs;
   for (const Volume& copy : copies) {
     for (const std::string& job : JobsWith(state, copy)) jobs.insert(job);
@@ -96,7 +96,7 @@ std::vector<Volume> CopiesCalled(const FleetState& state, const std::string& wor
       copies.push_back(stored.volume);
     }
   }
-  if (std::ranges::any_of(copies, IsInForce)) std::erase_if(copies, std::not_fn(IsInForce));
+  if (std::ranges::any_of(copies, IsActive)) std::erase_if(copies, std::not_fn(IsActive));
   return copies;
 }
 
@@ -112,7 +112,7 @@ absl::StatusOr<Volume> OneCopyCalled(const FleetState& state, const std::string&
     return CommandError(copies[0].path + " is a host path, which the fleet does not copy");
   }
   if (copies.size() == 1 && (copies[0].moved_to.empty() || !host.empty())) return copies[0];
-  Words places;
+  Strings places;
   for (const Volume& copy : copies) {
     places.push_back(
         absl::StrCat(copy.released ? "the released " : "", copy.name, " on ", copy.host));
@@ -121,7 +121,7 @@ absl::StatusOr<Volume> OneCopyCalled(const FleetState& state, const std::string&
                                    "; give its name, and its host with ", flag));
 }
 
-Plan TrialPlan(FleetState state, const Words& jobs) {
+Plan TrialPlan(FleetState state, const Strings& jobs) {
   std::erase_if(state.instances, [&jobs](const auto& each) {
     return IsAmong(JobOfInstance(each.first.first), jobs);
   });
@@ -140,9 +140,9 @@ absl::Status CheckPlacement(const FleetState& state, const std::vector<Volume>& 
     return CommandError(absl::StrCat("host ", Quoted(host), " is not up; see `stele fleet hosts`"));
   }
   Transaction change;
-  for (const Volume& copy : copies) change.Append(Succession(state, copy));
+  for (const Volume& copy : copies) change.Append(ActivateCopy(state, copy));
   if (change.writes.size() == copies.size()) return absl::OkStatus();  // no job changes its host
-  const Words jobs = JobsOfCopies(state, copies);
+  const Strings jobs = JobsOfCopies(state, copies);
   Plan plan = TrialPlan(StateAfter(state, change), jobs);
   for (const std::string& job : jobs) {
     const Shortfall& shortfall = plan.unplaced[job];
@@ -320,7 +320,7 @@ absl::Status TransferTickets::Commit(std::vector<Volume> copies, const std::stri
       }
       copy.content = ContentId(KeyOn(copy.host), copy.name);
       NoteCause(*now, cause, copy);
-      change.Append(Succession(*now, copy));
+      change.Append(ActivateCopy(*now, copy));
     }
     for (const std::string& host : hosts_) change.writes.push_back({KeyOn(host), std::nullopt});
     const absl::StatusOr<Outcome> outcome = CommitFor(session_, change);

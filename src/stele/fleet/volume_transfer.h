@@ -25,7 +25,7 @@ absl::StatusOr<Volume> OneCopyCalled(const FleetState& state, const std::string&
                                      const std::string& host, const std::string& flag);
 
 // What the scheduler would do if the jobs had no instances and no dependencies.
-Plan TrialPlan(FleetState state, const Words& jobs);
+Plan TrialPlan(FleetState state, const Strings& jobs);
 // Fails if the jobs of `copies`, which are on one host, could not run with them.
 absl::Status CheckPlacement(const FleetState& state, const std::vector<Volume>& copies);
 // Fails if one of them would replace data, unless that `is_confirmed`.

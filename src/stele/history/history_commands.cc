@@ -80,7 +80,7 @@ class HistoryTable {
   }
 
  private:
-  std::vector<text::Words> rows_ = {{"REVISION", "TIME", "USER", "CHANGE", "KEY", "VALUE"}};
+  std::vector<text::Strings> rows_ = {{"REVISION", "TIME", "USER", "CHANGE", "KEY", "VALUE"}};
   std::string revision_with_message_;  // the last one
 };
 

@@ -73,7 +73,7 @@ bool HasSectionLine(const std::string& text) {
 class SourceReader {
  public:
   SourceReader(const std::string& text, const std::string& file, const std::string& prefix,
-               const text::Words& profiles)
+               const text::Strings& profiles)
       : text_(text), file_(file), profiles_(profiles) {
     source_.keys.prefix = prefix;
   }
@@ -284,7 +284,7 @@ class SourceReader {
 
   const std::string& text_;
   const std::string& file_;
-  const text::Words& profiles_;
+  const text::Strings& profiles_;
   // The parser gives `!!binary X` as {base64: X}, which otherwise is an ordinary map.
   bool has_binary_tag_ = false;
   bool has_empty_list_ = false;
@@ -311,7 +311,7 @@ std::string SourceName(const std::string& path) {
 
 absl::StatusOr<KeySource> ReadKeySource(const std::string& path,
                                         const std::optional<std::string>& prefix,
-                                        SourceFormat format, const text::Words& profiles) {
+                                        SourceFormat format, const text::Strings& profiles) {
   const std::string name = SourceName(path);
   if (std::error_code ignored; path != "-" && std::filesystem::is_directory(path, ignored)) {
     if (prefix && format == SourceFormat::kDetect) return ReadKeyDirectory(path, *prefix);
@@ -335,7 +335,7 @@ absl::StatusOr<KeySource> ReadKeySource(const std::string& path,
 
 absl::StatusOr<KeySource> ParseKeySource(const std::string& text, const std::string& file,
                                          const std::string& prefix, SourceFormat format,
-                                         const text::Words& profiles) {
+                                         const text::Strings& profiles) {
   absl::StatusOr<KeySource> source = SourceReader(text, file, prefix, profiles).Read(format);
   if (format != SourceFormat::kDetect) return source;
   const std::string extension = FormatByExtension(file);

@@ -19,7 +19,7 @@ namespace {
 
 using text::Node;
 using Profiles = std::set<std::string>;
-using SpringSettings = std::map<std::string, text::Words>;
+using SpringSettings = std::map<std::string, text::Strings>;
 
 constexpr char kOnProfile[] = "spring.config.activate.onprofile";
 constexpr char kOnPlatform[] = "spring.config.activate.oncloudplatform";
@@ -43,8 +43,8 @@ void FilterProperties(Node& map, const std::string& path,
 }
 
 // The items of a list, or of a text with commas.
-text::Words ItemsOf(const Node& node) {
-  text::Words items;
+text::Strings ItemsOf(const Node& node) {
+  text::Strings items;
   for (const absl::string_view item : absl::StrSplit(node.text, ',', absl::SkipWhitespace())) {
     items.emplace_back(absl::StripAsciiWhitespace(item));
   }
@@ -109,8 +109,8 @@ bool IsPlaceholder(const std::string& text) {
 }
 
 // `common` has the settings of the documents without a condition.
-Profiles ActiveProfiles(text::Words names, SpringSettings& common, Profiles& mentioned) {
-  const text::Words& own = common["spring.profiles.active"];
+Profiles ActiveProfiles(text::Strings names, SpringSettings& common, Profiles& mentioned) {
+  const text::Strings& own = common["spring.profiles.active"];
   for (const std::string& name : own) {
     if (!IsPlaceholder(name)) mentioned.insert(name);
   }
@@ -121,7 +121,7 @@ Profiles ActiveProfiles(text::Words names, SpringSettings& common, Profiles& men
   Profiles active;
   for (std::size_t i = 0; i < names.size(); ++i) {
     if (!active.insert(names[i]).second) continue;
-    const text::Words& group = common["spring.profiles.group." + Relaxed(names[i])];
+    const text::Strings& group = common["spring.profiles.group." + Relaxed(names[i])];
     if (!group.empty()) mentioned.insert(names[i]);
     names.insert(names.end(), group.begin(), group.end());
   }
@@ -158,7 +158,7 @@ void RemoveOverridden(std::vector<Node>& documents) {
 }
 
 // Otherwise the program would run with the settings of one profile under the name of another.
-void SetActiveProfiles(Node& document, const text::Words& profiles) {
+void SetActiveProfiles(Node& document, const text::Strings& profiles) {
   FilterProperties(document, "", [&profiles](const std::string& name, Node& node) {
     if (name != "spring.profiles.active" && name != "spring.profiles.active[0]") {
       return !name.starts_with("spring.profiles.active[");
@@ -193,7 +193,7 @@ bool IsSpringFile(const std::string& file, const std::vector<Node>& documents) {
          ((name.starts_with("application") || name.starts_with("bootstrap")) && !has("apiVersion"));
 }
 
-std::vector<Node> ActiveDocuments(std::vector<Node> documents, const text::Words& profiles,
+std::vector<Node> ActiveDocuments(std::vector<Node> documents, const text::Strings& profiles,
                                   const std::string& file, text::Report* report) {
   std::vector<SpringSettings> settings;
   SpringSettings common;

@@ -18,7 +18,7 @@ bool IsSpringFile(const std::string& file, const std::vector<text::Node>& docume
 // The documents that apply, in order, without their conditions and without what a later one
 // overrides. With no `profiles`, those of the file's spring.profiles.active count.
 std::vector<text::Node> ActiveDocuments(std::vector<text::Node> documents,
-                                        const text::Words& profiles, const std::string& file,
+                                        const text::Strings& profiles, const std::string& file,
                                         text::Report* report);
 
 }  // namespace stele::history

@@ -73,7 +73,7 @@ Json ServiceRecordsJson(const std::vector<ServiceRecord>& records) {
 }
 
 // The path of `web`, `i1.web` or `web.DOMAIN`.
-absl::StatusOr<Words> ServicePathOf(const Catalog& catalog, const std::string& name) {
+absl::StatusOr<Strings> ServicePathOf(const Catalog& catalog, const std::string& name) {
   if (const absl::Status valid = ValidateDnsName(name); !valid.ok()) {
     return ServiceUsage(valid.message());
   }
@@ -92,7 +92,7 @@ struct ServiceKeys {
 
 // The whole domain if the user may read it, because keys of any spelling count for a name.
 absl::StatusOr<ServiceKeys> ReadServices(cli::Session& session, const std::string& domain,
-                                         const Words& path) {
+                                         const Strings& path) {
   const auto client = session.client();
   if (!client.ok()) return client.status();
   std::string prefix = ServicePrefix(domain);
@@ -107,17 +107,17 @@ absl::StatusOr<ServiceKeys> ReadServices(cli::Session& session, const std::strin
 }
 
 absl::Status ListServices(const ServiceFlags& flags, cli::Session& session,
-                          const Words& arguments) {
+                          const Strings& arguments) {
   if (arguments.size() > 1) return ServiceUsage("service list takes at most one service name");
   Catalog catalog(flags.domain);
-  const absl::StatusOr<Words> path =
-      arguments.empty() ? Words() : ServicePathOf(catalog, arguments[0]);
+  const absl::StatusOr<Strings> path =
+      arguments.empty() ? Strings() : ServicePathOf(catalog, arguments[0]);
   if (!path.ok()) return path.status();
   const absl::StatusOr<ServiceKeys> keys = ReadServices(session, flags.domain, *path);
   if (!keys.ok()) return keys.status();
   ApplyServiceChanges(catalog, keys->records);
   const std::vector<ServiceRecord> records = catalog.Find(*path);
-  std::vector<Words> rows = {{"SERVICE", "INSTANCE", "ADDRESS"}};
+  std::vector<Strings> rows = {{"SERVICE", "INSTANCE", "ADDRESS"}};
   for (const ServiceRecord& record : records) {
     rows.push_back(
         {record.service(), record.path.size() > 1 ? record.Instance() : "-", record.Address()});
@@ -141,14 +141,14 @@ std::string ServiceDifference(const char* sign, const std::vector<ServiceRecord>
 }
 
 absl::Status WatchService(const ServiceFlags& flags, cli::Session& session,
-                          const Words& arguments) {
+                          const Strings& arguments) {
   if (arguments.size() != 1) return ServiceUsage("service watch takes one service name");
   for (const cli::Format format :
        {cli::Format::kFields, cli::Format::kProtobuf, cli::Format::kTable}) {
     if (absl::Status refused = session.Refuse(format); !refused.ok()) return refused;
   }
   Catalog catalog(flags.domain);
-  const absl::StatusOr<Words> path = ServicePathOf(catalog, arguments[0]);
+  const absl::StatusOr<Strings> path = ServicePathOf(catalog, arguments[0]);
   if (!path.ok()) return path.status();
   cli::Interrupt::Block();
   const supervisor::Wakeups wakeups;
@@ -213,7 +213,7 @@ absl::StatusOr<int64_t> RegistrationTtlSeconds(const std::string& text) {
 }
 
 absl::Status RegisterService(const ServiceFlags& flags, cli::Session& session,
-                             const Words& arguments) {
+                             const Strings& arguments) {
   if (arguments.size() < 2) {
     return ServiceUsage("service register takes NAME HOST:PORT, and optionally -- COMMAND...");
   }
@@ -265,7 +265,7 @@ absl::Status RegisterService(const ServiceFlags& flags, cli::Session& session,
 
 std::function<cli::Runner(cli::FlagSet&)> PrepareService(absl::Status (*run)(const ServiceFlags&,
                                                                              cli::Session&,
-                                                                             const Words&)) {
+                                                                             const Strings&)) {
   return [run](cli::FlagSet& set) -> cli::Runner {
     auto flags = std::make_shared<ServiceFlags>();
     set.Add("domain", &flags->domain, "DNS domain of the services");
@@ -276,7 +276,7 @@ std::function<cli::Runner(cli::FlagSet&)> PrepareService(absl::Status (*run)(con
       flags->options.Register(set);
       flags->options.RegisterInput(set);
     }
-    return [run, flags](cli::Session& session, const Words& arguments) {
+    return [run, flags](cli::Session& session, const Strings& arguments) {
       const absl::Status valid = ValidateDnsName(flags->domain);
       if (!valid.ok()) return ServiceUsage(absl::StrCat("--domain ", valid.message()));
       return run(*flags, session, arguments);
@@ -291,15 +291,15 @@ absl::StatusOr<Json> ServicesJson(client::Client& client, const std::string& dom
   if (!snapshot.ok()) return snapshot.status();
   Catalog catalog(domain);
   catalog.Apply(*snapshot);
-  std::multimap<Words, Json> instances;
-  for (const ServiceRecord& record : catalog.Find(Words())) {
+  std::multimap<Strings, Json> instances;
+  for (const ServiceRecord& record : catalog.Find(Strings())) {
     instances.emplace(record.path, ServiceRecordsJson({record})[0]);
   }
   const std::string prefix = kHealthRoot + ServicePrefix(domain);
   // A user who may not read these still sees the records.
   const Changes reports = ReadSnapshot(client, prefix).value_or(Changes());
   for (const Entry& entry : reports.entries) {
-    const Words path = PathOfKey(entry.key.substr(prefix.size()));
+    const Strings path = PathOfKey(entry.key.substr(prefix.size()));
     const Json value = Json::parse(entry.value.value_or(""), nullptr, /*allow_exceptions=*/false);
     InstanceHealth report;
     if (path.empty() || !text::FromJson(value, report).empty()) continue;

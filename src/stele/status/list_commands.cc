@@ -43,7 +43,7 @@ class WatchersCommand {
     if (survey.members.empty()) return cli::Failure(cli::kExitBadConnection, survey.error);
     stelepb::WatchersRequest request;
     request.set_limit(limit_);
-    std::vector<text::Words> rows = {{"MEMBER", "CLIENT", "USER", "BEHIND", "UNREAD", "KEYS"}};
+    std::vector<text::Strings> rows = {{"MEMBER", "CLIENT", "USER", "BEHIND", "UNREAD", "KEYS"}};
     nlohmann::json json = nlohmann::json::array();
     for (const MemberState& member : survey.members) {
       if (!ServesClients(member)) continue;
@@ -101,7 +101,8 @@ class LocksCommand {
     }
     if (!queues.ok()) return queues.status();
     constexpr std::size_t kValueBytesMax = 60;
-    std::vector<text::Words> rows = {{"NAME", "STATE", "LEASE", "SINCE", "USER", "VALUE", "HOST"}};
+    std::vector<text::Strings> rows = {
+        {"NAME", "STATE", "LEASE", "SINCE", "USER", "VALUE", "HOST"}};
     nlohmann::json json = nlohmann::json::array();
     for (const Queue& queue : *queues) {
       for (const mvccpb::KeyValue& kv : queue.keys) {
@@ -113,7 +114,7 @@ class LocksCommand {
       }
     }
     if (!shows_hosts_) {
-      for (text::Words& row : rows) row.pop_back();
+      for (text::Strings& row : rows) row.pop_back();
     }
     return cli::PrintListing(session, rows, json);
   }

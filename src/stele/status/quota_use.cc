@@ -42,7 +42,7 @@ std::string RatesText(const stelepb::QuotaLimits& limits) {
   return rates.empty() ? "-" : absl::StrJoin(rates, ", ");
 }
 
-text::Words QuotaRow(const stelepb::QuotaUse& quota) {
+text::Strings QuotaRow(const stelepb::QuotaUse& quota) {
   return {absl::StrCat(quota.is_user() ? "user " : "prefix ",
                        quota.name().empty() ? "\"\"" : text::Printable(quota.name())),
           UseText(quota), RatesText(quota.limits()),
@@ -84,7 +84,7 @@ absl::StatusOr<std::vector<stelepb::QuotaUse>> ClusterQuotas(const Surveyor& sur
 }
 
 std::string QuotaTable(const std::vector<stelepb::QuotaUse>& quotas) {
-  std::vector<text::Words> rows = {{"QUOTA", "USE", "RATES PER MEMBER", "REFUSED"}};
+  std::vector<text::Strings> rows = {{"QUOTA", "USE", "RATES PER MEMBER", "REFUSED"}};
   for (const stelepb::QuotaUse& quota : quotas) rows.push_back(QuotaRow(quota));
   return text::Columns(rows);
 }

@@ -26,8 +26,8 @@ std::int64_t CertificateEndMs(const stelepb::ReportResponse& report) {
   return first == 0 ? last : first;
 }
 
-text::Words MemberRow(const Survey& survey, const MemberState& member) {
-  text::Words row = {NameOf(member), member.endpoint, RoleOf(survey, member)};
+text::Strings MemberRow(const Survey& survey, const MemberState& member) {
+  text::Strings row = {NameOf(member), member.endpoint, RoleOf(survey, member)};
   if (!member.report) return row;
   const stelepb::ReportResponse& report = *member.report;
   std::string store = SizeText(BytesInUse(report));
@@ -95,8 +95,8 @@ nlohmann::json MemberJson(const Survey& survey, const MemberState& member) {
 std::string StatusText(const Survey& survey, const Verdict& verdict) {
   std::string text = verdict.headline + "\n";
   if (!survey.members.empty()) {
-    std::vector<text::Words> rows = {{"MEMBER", "ENDPOINT", "ROLE", "VERSION", "LAG",
-                                      "STORE (OF QUOTA)", "DISK FREE", "CERT EXPIRES"}};
+    std::vector<text::Strings> rows = {{"MEMBER", "ENDPOINT", "ROLE", "VERSION", "LAG",
+                                        "STORE (OF QUOTA)", "DISK FREE", "CERT EXPIRES"}};
     for (const MemberState& member : survey.members) rows.push_back(MemberRow(survey, member));
     absl::StrAppend(&text, "\n", text::Columns(rows), "\n", Totals(survey));
     if (const auto backup = BackupOf(survey)) text += BackupLine(*backup);

@@ -46,7 +46,7 @@ std::string Screen(const Verdict& verdict, const stelepb::ActivityResponse& acti
                    const std::vector<stelepb::QuotaUse>& quotas) {
   const int quota_lines = quotas.empty() ? 0 : static_cast<int>(quotas.size()) + 2;
   constexpr std::size_t kNameBytesMax = 48;
-  std::vector<text::Words> lines;
+  std::vector<text::Strings> lines;
   const auto add_table = [&lines, most = RowsPerTable(quota_lines)](const char* title,
                                                                     const Rows& rows) {
     lines.insert(lines.end(), {{}, {title, "PER SECOND", "P50", "P99"}});

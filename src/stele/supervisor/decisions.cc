@@ -23,7 +23,7 @@ bool HasFailed(const ClaimFacts& claim) {
 
 }  // namespace
 
-fleet::fence::Deadline DeadlineOf(const Policy& policy, const ClaimFacts& claim) {
+stele::fence::Deadline DeadlineOf(const Policy& policy, const ClaimFacts& claim) {
   // The margin is for the kill itself, and for clocks that run at different rates.
   const absl::Duration kill_at = claim.certain_until - claim.ttl / 10;
   return {absl::ToInt64Milliseconds(kill_at - GraceOf(policy, claim)),
@@ -123,7 +123,7 @@ void Decisions::WhileWaiting(const Facts& facts, Orders& orders) {
     return;
   }
   if (WantsClaim(facts) && facts.claim.state != ClaimState::kHeld) return;
-  const fleet::fence::Deadline deadline = DeadlineOf(policy_, facts.claim);
+  const stele::fence::Deadline deadline = DeadlineOf(policy_, facts.claim);
   if (absl::ToInt64Milliseconds(facts.now) >= deadline.terminate_at) return;
   run_ = {.deadline = deadline};
   phase_ = Phase::kRunning;

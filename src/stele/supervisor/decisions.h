@@ -7,7 +7,7 @@
 #include <string>
 
 #include "absl/time/time.h"
-#include "src/base/text/words.h"
+#include "src/base/text/strings.h"
 #include "src/command/system/deadline.h"
 
 namespace stele::supervisor {
@@ -36,7 +36,7 @@ enum class ClaimState : std::uint8_t { kNone, kPending, kHeld, kLost, kRefused }
 enum class TreeState : std::uint8_t { kGone, kRunning, kLeftovers };
 enum class Health : std::uint8_t { kStarting, kHealthy, kFailing };
 
-inline text::Words NamesOf(Health /*health*/) { return {"starting", "healthy", "unhealthy"}; }
+inline text::Strings NamesOf(Health /*health*/) { return {"starting", "healthy", "unhealthy"}; }
 
 struct Condition {
   Health health = Health::kStarting;
@@ -83,7 +83,7 @@ enum class Cause : std::uint8_t {
 
 struct Orders {
   bool wants_claim = false;
-  fleet::fence::Deadline deadline = {};
+  stele::fence::Deadline deadline = {};
   bool starts = false;
   bool is_stopping = false;
   bool spares_leftovers = false;  // except in a process group that was made for the program
@@ -97,7 +97,7 @@ struct Orders {
 // The limit for what is left of a program if the policy has none.
 inline constexpr absl::Duration kDefaultStopTimeout = absl::Seconds(10);
 
-fleet::fence::Deadline DeadlineOf(const Policy& policy, const ClaimFacts& claim);
+stele::fence::Deadline DeadlineOf(const Policy& policy, const ClaimFacts& claim);
 
 class Decisions {
  public:
@@ -122,7 +122,7 @@ class Decisions {
     bool had_stop_signal = false;
     bool had_terminal_signal = false;
     absl::Duration kill_at = absl::InfiniteDuration();
-    fleet::fence::Deadline deadline = {};
+    stele::fence::Deadline deadline = {};
   };
 
   bool IsExclusive() const {

@@ -49,7 +49,7 @@ std::vector<pid_t> IdsOf(const std::string& entry) {
 
 // The padding of its overwritten command line tells it from a program of the same name.
 bool IsKeeper(pid_t entry) {
-  return fleet::ContentOf("/proc/" + std::to_string(entry) + "/cmdline")
+  return stele::ContentOf("/proc/" + std::to_string(entry) + "/cmdline")
       .starts_with(std::string(kKeeperName) + std::string(4, '\0'));
 }
 

@@ -28,12 +28,12 @@ std::string ForShell(const std::string& word) {
   return absl::StrCat("'", absl::StrReplaceAll(word, {{"'", "'\\''"}}), "'");
 }
 
-absl::Status RunCheck(const std::string& check, const text::Words& variables,
+absl::Status RunCheck(const std::string& check, const text::Strings& variables,
                       absl::Duration timeout) {
   if (check.empty()) return absl::OkStatus();
   const std::string scheme = SchemeOf(check);
-  if (scheme == "tcp") return fleet::ProbeUrl("http" + check.substr(3), true, timeout);
-  if (!scheme.empty()) return fleet::ProbeUrl(check, false, timeout);
+  if (scheme == "tcp") return stele::ProbeUrl("http" + check.substr(3), true, timeout);
+  if (!scheme.empty()) return stele::ProbeUrl(check, false, timeout);
   // The values go through the shell's input, because all users can read a command line.
   std::string script;
   for (const std::string& variable : variables) {
@@ -42,7 +42,7 @@ absl::Status RunCheck(const std::string& check, const text::Words& variables,
   absl::StrAppend(&script, "(eval ", ForShell(check), ") </dev/null\n");
   // The shell leads a process group. Background jobs in it would pile up with each check.
   script += "code=$?; trap '' TERM; kill -TERM -$$ 2>/dev/null; exit $code\n";
-  const absl::Status status = fleet::RunProgramOn(script, {"sh"}, timeout).status();
+  const absl::Status status = stele::RunProgramOn(script, {"sh"}, timeout).status();
   return status.ok() ? status : absl::UnknownError(status.message());
 }
 
@@ -77,11 +77,11 @@ absl::Status CheckTiming::Validate(const std::string& check) const {
 
 // The checks of one run of a program.
 struct HealthMonitor::Series {
-  fleet::Health judge;
-  text::Words variables;
+  stele::Health judge;
+  text::Strings variables;
   absl::Duration passing_since = absl::InfiniteDuration();
   std::int64_t relapses = 0;                   // failures that followed a success
-  absl::Duration replaced_at = fleet::kNever;  // the first time since the last success
+  absl::Duration replaced_at = stele::kNever;  // the first time since the last success
 };
 
 HealthMonitor::HealthMonitor(std::string check, const CheckTiming& timing, const Wakeups& wakeups)
@@ -96,9 +96,9 @@ HealthMonitor::~HealthMonitor() {
   thread_.join();
 }
 
-void HealthMonitor::Start(const text::Words& variables) {
+void HealthMonitor::Start(const text::Strings& variables) {
   const std::lock_guard lock(mutex_);
-  const fleet::HealthRules rules = {.interval = timing_.interval,
+  const stele::HealthRules rules = {.interval = timing_.interval,
                                     .retries = timing_.retries,
                                     .start_period = timing_.start_period};
   series_ = std::make_shared<Series>(Series{{rules, client::BootTime()}, variables});
@@ -129,7 +129,7 @@ void HealthMonitor::Run() {
   while (!is_closed_) {
     const std::shared_ptr<Series> series = series_;
     const absl::Duration left =
-        (series ? series->judge.check_at() : fleet::kNever) - client::BootTime();
+        (series ? series->judge.check_at() : stele::kNever) - client::BootTime();
     if (left > absl::ZeroDuration()) {
       changed_.wait_for(lock, absl::ToChronoNanoseconds(std::min(left, absl::Hours(1))));
       continue;
@@ -140,8 +140,8 @@ void HealthMonitor::Run() {
     lock.lock();
     if (series != series_) continue;
     if (result.ok()) {
-      series->replaced_at = check == check_ ? fleet::kNever : client::BootTime();
-    } else if (series->replaced_at != fleet::kNever &&
+      series->replaced_at = check == check_ ? stele::kNever : client::BootTime();
+    } else if (series->replaced_at != stele::kNever &&
                client::BootTime() - series->replaced_at <
                    std::max(timing_.start_period, timing_.retries * timing_.interval)) {
       changed_.wait_for(lock, absl::ToChronoNanoseconds(timing_.interval));
@@ -160,8 +160,8 @@ Condition HealthMonitor::Judge(Series& series, const absl::Status& result) const
     const bool is_steady = now - series.passing_since >= timing_.min_healthy;
     return is_steady ? Condition{Health::kHealthy} : condition_;
   }
-  if (std::exchange(series.passing_since, fleet::kNever) != fleet::kNever) ++series.relapses;
-  const bool fails = series.judge.verdict() == fleet::Health::Verdict::kFailing ||
+  if (std::exchange(series.passing_since, stele::kNever) != stele::kNever) ++series.relapses;
+  const bool fails = series.judge.verdict() == stele::Health::Verdict::kFailing ||
                      (condition_.health == Health::kStarting && series.relapses > timing_.retries);
   // The first reason stays, so that a check that prints the time does not cause a write each time.
   const Health health = fails ? Health::kFailing : condition_.health;

@@ -8,7 +8,7 @@
 #include <string>
 #include <thread>
 
-#include "src/base/text/words.h"
+#include "src/base/text/strings.h"
 #include "src/command/flags.h"
 #include "src/stele/supervisor/decisions.h"
 #include "src/stele/supervisor/wakeups.h"
@@ -39,7 +39,7 @@ class HealthMonitor {
   ~HealthMonitor();
 
   // Both forget all earlier results. A command gets the variables, which are NAME=value.
-  void Start(const text::Words& variables = {});
+  void Start(const text::Strings& variables = {});
   void Stop();
   // Goes on with another check, and keeps the results so far. Until it first passes, the program
   // gets the start period, or the time of the retries if that is longer.

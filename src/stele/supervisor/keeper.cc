@@ -23,7 +23,7 @@
 namespace stele::supervisor {
 namespace {
 
-using fleet::fence::Countdown;
+using stele::fence::Countdown;
 
 std::int64_t BootMs() { return absl::ToInt64Milliseconds(client::BootTime()); }
 
@@ -34,7 +34,7 @@ int DeadlineSignal() { return SIGRTMIN; }
 // So that killing the supervisor by its name or its command line spares the keeper.
 void RenameToKeeper() {
   prctl(PR_SET_NAME, kKeeperName.data());
-  const std::string line = fleet::ContentOf("/proc/self/cmdline");
+  const std::string line = stele::ContentOf("/proc/self/cmdline");
   // They differ if a loader or an emulator has started the program.
   if (line.size() <= kKeeperName.size() ||
       line.substr(0, line.find('\0')) != program_invocation_name) {

@@ -6,25 +6,25 @@
 #include <cstdint>
 
 #include "absl/time/time.h"
-#include "src/base/text/words.h"
+#include "src/base/text/strings.h"
 #include "src/command/child_program.h"
 #include "src/command/system/deadline.h"
 
 namespace stele::supervisor {
 
 struct Launch {
-  text::Words command;
-  text::Words variables = {};  // NAME=value
-  text::Words withheld = {};   // the names of variables that the program does not inherit
+  text::Strings command;
+  text::Strings variables = {};  // NAME=value
+  text::Strings withheld = {};   // the names of variables that the program does not inherit
   cli::ChildOptions options = {};
-  fleet::fence::Deadline deadline = {};
+  stele::fence::Deadline deadline = {};
   absl::Duration orphan_timeout = {};  // from the supervisor's death to SIGKILL
   bool outlives_supervisor = false;
 };
 
 // The supervisor and the keeper exchange these as packets.
 struct KeeperOrder {
-  fleet::fence::Deadline deadline;
+  stele::fence::Deadline deadline;
   bool spares_leftovers = false;
   int program_signal = 0;
   int tree_signal = 0;

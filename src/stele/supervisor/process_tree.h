@@ -32,7 +32,7 @@ class ProcessTree {
   bool is_idling_ = false;
   bool is_keeper_killed_ = false;
   std::set<pid_t> unrelated_;  // the descendants that this process had before
-  fleet::fence::Deadline deadline_;
+  stele::fence::Deadline deadline_;
   KeeperReport report_;
 };
 

@@ -151,6 +151,6 @@ void QueueClaim::Release() {
   wakeups_.Notify();
 }
 
-std::string HostName() { return fleet::OwnHostName(); }
+std::string HostName() { return stele::OwnHostName(); }
 
 }  // namespace stele::supervisor

@@ -22,8 +22,8 @@ namespace stele::supervisor {
 namespace {
 
 // The variables of this process that have a password or a token.
-text::Words CredentialVariables() {
-  text::Words names;
+text::Strings CredentialVariables() {
+  text::Strings names;
   for (const std::string prefix : {"STELE_", "ETCDCTL_"}) {
     for (const std::string name : {"USER", "PASSWORD", "AUTH_JWT_TOKEN"}) {
       // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing sets the environment
@@ -143,7 +143,7 @@ Outcome Supervisor::Run(const Hooks& hooks) {
     WarnOfUnreadInput();
     if (orders_.finished) Finish(*orders_.finished);
     if (!orders_.starts) continue;
-    const absl::StatusOr<text::Words> variables = hooks.prepare();
+    const absl::StatusOr<text::Strings> variables = hooks.prepare();
     if (!variables.ok()) return {Cause::kEnded, variables.status()};
     Start(*variables);
   }
@@ -190,12 +190,12 @@ Facts Supervisor::Gather(const Wakeups::Signal& signal) {
   return facts;
 }
 
-void Supervisor::Start(const text::Words& variables) {
+void Supervisor::Start(const text::Strings& variables) {
   const absl::Duration timeout = options_.policy.stop_timeout;
   Launch launch = {
       .command = options_.command,
       .variables = variables,
-      .withheld = options_.passes_credentials ? text::Words() : CredentialVariables(),
+      .withheld = options_.passes_credentials ? text::Strings() : CredentialVariables(),
       .options = {.keeps_input = passes_input_, .has_own_group = has_own_group_},
       .deadline = orders_.deadline,
       .orphan_timeout = timeout == absl::InfiniteDuration() ? kDefaultStopTimeout : timeout,

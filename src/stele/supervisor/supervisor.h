@@ -14,7 +14,7 @@ namespace stele::supervisor {
 
 struct Options {
   Policy policy;
-  text::Words command = {};  // empty: the claim is held until a signal comes
+  text::Strings command = {};  // empty: the claim is held until a signal comes
   std::string precondition = {};
   std::string program_check = {};
   CheckTiming timing = {};
@@ -32,7 +32,7 @@ struct Options {
 
 struct Hooks {
   // Runs before each start, and returns the program's variables. An error ends the supervisor.
-  std::function<absl::StatusOr<text::Words>()> prepare = [] { return text::Words(); };
+  std::function<absl::StatusOr<text::Strings>()> prepare = [] { return text::Strings(); };
   // Runs before each decision, and at least once a second.
   std::function<void()> on_wakeup = [] {};
 };
@@ -61,7 +61,7 @@ class Supervisor {
 
  private:
   Facts Gather(const Wakeups::Signal& signal);
-  void Start(const text::Words& variables);
+  void Start(const text::Strings& variables);
   void Finish(Cause cause);
   void LogChecks();
   void WarnOfUnreadInput();

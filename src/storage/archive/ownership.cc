@@ -39,14 +39,14 @@ std::int64_t ClaimPollMs(const stelepb::BackupConfig& config) {
 
 std::int64_t ClaimWaitMs(const stelepb::BackupConfig& config) { return 3 * ClaimPollMs(config); }
 
-Ownership::Ownership(Surroundings around)
-    : around_(std::move(around)),
-      source_(*around_.source),
-      storage_(*around_.location->storage),
-      progress_(*around_.progress) {}
+Ownership::Ownership(Dependencies deps)
+    : deps_(std::move(deps)),
+      source_(*deps_.source),
+      storage_(*deps_.location->storage),
+      progress_(*deps_.progress) {}
 
 bool Ownership::IsOwner() const {
-  return progress_.writer().run() == around_.process->self.run() &&
+  return progress_.writer().run() == deps_.process->self.run() &&
          progress_.writer().next_token().empty();
 }
 
@@ -61,10 +61,10 @@ absl::StatusOr<bool> Ownership::IsRefused(const std::string& token) const {
 }
 
 absl::StatusOr<Ownership::Fork> Ownership::Claim() {
-  if (claimed_ms_ && source_.ElapsedMs() - *claimed_ms_ < ClaimWaitMs(*around_.config)) {
+  if (claimed_ms_ && source_.ElapsedMs() - *claimed_ms_ < ClaimWaitMs(*deps_.config)) {
     return Fork();
   }
-  const stelepb::ArchiveWriter& self = around_.process->self;
+  const stelepb::ArchiveWriter& self = deps_.process->self;
   stelepb::ArchiveWriter& writer = *progress_.mutable_writer();
   const absl::Status marked = ReadMarker(&storage_, /*creates=*/false).status();
   if (!marked.ok()) return marked;
@@ -73,7 +73,7 @@ absl::StatusOr<Ownership::Fork> Ownership::Claim() {
   }
   // The cluster knows the claim before the storage does, so that a later leader can finish it.
   if (writer.next_token().empty()) writer.set_next_token(source_.NewId());
-  if (absl::Status recorded = around_.record(); !recorded.ok()) return recorded;
+  if (absl::Status recorded = deps_.record(); !recorded.ok()) return recorded;
   const std::string token = writer.next_token();
   const absl::StatusOr<std::string> claim = storage_.Get(ClaimName(writer.token()));
   if (absl::IsNotFound(claim.status())) {
@@ -105,7 +105,7 @@ absl::StatusOr<bool> Ownership::Defend() {
     progress_.mutable_writer()->set_token(source_.NewId());
   }
   // This fails if the claim is that of this cluster's next leader.
-  absl::Status status = around_.record();
+  absl::Status status = deps_.record();
   if (status.ok()) status = storage_.Put(refusal_, "\n");
   if (!status.ok()) return status;
   refusal_.clear();
@@ -134,15 +134,15 @@ absl::Status Ownership::Publish(const std::string& name, Lineage* lineage) const
 
 absl::Status Ownership::PublishSettings(Lineage* lineage) const {
   const std::string& id = progress_.archive_id();
-  PublishedSettings settings = {NewestSettings(*lineage, id).number, around_.config->keep_ms(),
-                                around_.config->includes_cas()};
+  PublishedSettings settings = {NewestSettings(*lineage, id).number, deps_.config->keep_ms(),
+                                deps_.config->includes_cas()};
   if (!lineage->names.contains(NameOf(settings, id))) ++settings.number;
   return Publish(NameOf(settings, id), lineage);
 }
 
 absl::Status Ownership::Object(Lineage* lineage) const {
   const std::string& own = progress_.archive_id();
-  const std::optional<std::int64_t> watched_ms = around_.process->watched_ms;
+  const std::optional<std::int64_t> watched_ms = deps_.process->watched_ms;
   const bool was_present = watched_ms && source_.ElapsedMs() - *watched_ms < kAbsenceMs;
   const std::vector<Origin> family = lineage->Family(progress_.origin().family());
   for (auto other = family.rbegin(); other != family.rend() && other->id() != own; ++other) {
@@ -163,7 +163,7 @@ absl::Status Ownership::FindAncestors(const Lineage& lineage) {
   for (const Origin& child : lineage.Ancestry(progress_.archive_id())) {
     if (!lineage.folders.contains(child.parent())) continue;
     const absl::StatusOr<Catalog> catalog =
-        Archive(*around_.location, child.parent()).List("checkpoints/");
+        Archive(*deps_.location, child.parent()).List("checkpoints/");
     if (!catalog.ok()) return catalog.status();
     if (!catalog->checkpoints.empty() &&
         catalog->checkpoints.begin()->at.index <= child.fork_index()) {
@@ -178,14 +178,14 @@ absl::Status Ownership::FindAncestors(const Lineage& lineage) {
 // The member that was forced may have been behind the leader that wrote the former archive.
 absl::Status Ownership::FindAbandonedWrites() {
   const Origin& origin = progress_.origin();
-  const std::uint64_t index = around_.process->forced_index;
+  const std::uint64_t index = deps_.process->forced_index;
   // The cause is RESTORED if the member was restarted without the flag before its first upload.
   if (abandoned_ || index == 0 || origin.parent().empty() ||
       (origin.cause() != Origin::FORCED && origin.cause() != Origin::RESTORED) ||
-      around_.config->unencrypted_cluster_id() == origin.owner()) {
+      deps_.config->unencrypted_cluster_id() == origin.owner()) {
     return absl::OkStatus();
   }
-  const absl::StatusOr<Catalog> catalog = Archive(*around_.location, origin.parent()).List();
+  const absl::StatusOr<Catalog> catalog = Archive(*deps_.location, origin.parent()).List();
   if (!catalog.ok()) return catalog.status();
   const Position end = catalog->Newest();
   abandoned_ = "";
@@ -200,7 +200,7 @@ absl::Status Ownership::FindAbandonedWrites() {
 }
 
 absl::StatusOr<Ownership::Fork> Ownership::Watch() {
-  absl::StatusOr<Lineage> lineage = Lineage::Read(*around_.location);
+  absl::StatusOr<Lineage> lineage = Lineage::Read(*deps_.location);
   if (!lineage.ok()) return lineage.status();
   // The refusal of a slow owner comes after the wait.
   const absl::StatusOr<bool> is_refused = IsRefused(progress_.writer().token());
@@ -212,10 +212,10 @@ absl::StatusOr<Ownership::Fork> Ownership::Watch() {
   if (status.ok()) status = FindAncestors(*lineage);
   if (status.ok()) status = FindAbandonedWrites();
   if (!status.ok()) return status;
-  around_.process->watched_ms = source_.ElapsedMs();
+  deps_.process->watched_ms = source_.ElapsedMs();
   const Standing standing = lineage->Standings()[progress_.archive_id()];
-  problem_ = standing == Standing::kProduction || around_.process->is_drill
-                 ? ShorterRetentionProblem(*lineage, progress_.origin(), *around_.config)
+  problem_ = standing == Standing::kProduction || deps_.process->is_drill
+                 ? ShorterRetentionProblem(*lineage, progress_.origin(), *deps_.config)
                  : absl::StrCat(
                        "another copy of this cluster has used the backup's URL, so a restore does "
                        "not take this cluster's archive (",
@@ -229,7 +229,7 @@ absl::StatusOr<Ownership::Fork> Ownership::Watch() {
 absl::StatusOr<Origin> Ownership::NewOrigin(Origin::Cause cause,
                                             const stelepb::BackupRestored& parent,
                                             const Position& now) const {
-  const absl::StatusOr<Lineage> lineage = Lineage::Read(*around_.location);
+  const absl::StatusOr<Lineage> lineage = Lineage::Read(*deps_.location);
   if (!lineage.ok()) return lineage.status();
   Origin origin;
   if (const auto found = lineage->origins.find(parent.archive_id());
@@ -243,11 +243,11 @@ absl::StatusOr<Origin> Ownership::NewOrigin(Origin::Cause cause,
   }
   origin.set_id(source_.NewId());
   if (origin.family().empty()) origin.set_family(origin.id());
-  origin.set_cause(around_.process->is_drill ? Origin::COPIED : cause);
-  origin.set_owner(around_.process->cluster_id);
+  origin.set_cause(deps_.process->is_drill ? Origin::COPIED : cause);
+  origin.set_owner(deps_.process->cluster_id);
   origin.set_time_ms(std::max<std::int64_t>(now.time_ms, 0));
   origin.set_revision(now.revision);
-  origin.set_is_encrypted(around_.location->key.has_value());
+  origin.set_is_encrypted(deps_.location->key.has_value());
   const std::map<std::string, Standing> standings = lineage->Standings();
   bool was_encrypted = false;
   for (const Origin& other : lineage->Family(origin.family())) {
@@ -256,19 +256,19 @@ absl::StatusOr<Origin> Ownership::NewOrigin(Origin::Cause cause,
   }
   // An operator's own change from a key to none was confirmed at `backup enable`.
   const bool is_confirmed = (cause == Origin::RENEWED && !progress_.key_id().empty()) ||
-                            around_.config->unencrypted_cluster_id() == origin.owner();
+                            deps_.config->unencrypted_cluster_id() == origin.owner();
   if (was_encrypted && !origin.is_encrypted() && !is_confirmed) {
     return absl::FailedPreconditionError(
         "this cluster has settings from before its backup was encrypted, and uploads nothing; run "
         "`stele backup enable` with --key-file, or with --yes to go without");
   }
-  if (cause != Origin::RENEWED && around_.config->unencrypted_cluster_id() != origin.owner()) {
+  if (cause != Origin::RENEWED && deps_.config->unencrypted_cluster_id() != origin.owner()) {
     const absl::Status current =
-        CheckSettingsAreCurrent(*around_.location, *lineage, origin, *around_.config, progress_);
+        CheckSettingsAreCurrent(*deps_.location, *lineage, origin, *deps_.config, progress_);
     if (!current.ok()) return current;
   }
   if (origin.cause() == Origin::RENEWED && origin.parent().empty()) {
-    const absl::StatusOr<bool> has_all = HasAllOfProduction(*around_.location, *lineage, progress_);
+    const absl::StatusOr<bool> has_all = HasAllOfProduction(*deps_.location, *lineage, progress_);
     if (!has_all.ok()) return has_all.status();
     if (!*has_all) origin.set_cause(Origin::DIVERGED);
   }

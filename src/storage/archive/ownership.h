@@ -23,7 +23,7 @@ std::int64_t ClaimWaitMs(const stelepb::BackupConfig& config);
 class Ownership {
  public:
   // The pointers outlive this object.
-  struct Surroundings {
+  struct Dependencies {
     UploadSource* source;
     UploadProcess* process;
     const Location* location;
@@ -34,7 +34,7 @@ class Ownership {
   // Why the cluster must leave its archive for a new one, if it must.
   using Fork = std::optional<Origin::Cause>;
 
-  explicit Ownership(Surroundings around);
+  explicit Ownership(Dependencies deps);
 
   bool IsOwner() const;
   // One step of a claim. Repeat it until it returns a fork or IsOwner.
@@ -61,7 +61,7 @@ class Ownership {
   absl::Status FindAncestors(const Lineage& lineage);
   absl::Status FindAbandonedWrites();
 
-  const Surroundings around_;
+  const Dependencies deps_;
   UploadSource& source_;
   ObjectStorage& storage_;
   stelepb::BackupProgress& progress_;

@@ -49,13 +49,13 @@ class ComposeTest : public ::testing::Test {
     return Accepted(absl::StrCat(kWeb, "    ", keys, "\n")).jobs[0].spec.container;
   }
 
-  Words Errors(const std::string& text) const {
+  Strings Errors(const std::string& text) const {
     return absl::StrSplit(
         absl::StrReplaceAll(Read(text).status().message(), {{directory_ + "/", ""}}), '\n');
   }
 
-  Words JobNames(const std::string& text) const {
-    Words names;
+  Strings JobNames(const std::string& text) const {
+    Strings names;
     for (const JobRequest& job : Accepted(text).jobs) names.push_back(job.name);
     return names;
   }

@@ -83,7 +83,7 @@ TEST_F(ComposeTest, ReadsEveryKey) {
   const ContainerSpec expected = {
       .image = "registry.example/app:1",
       .pull = ContainerSpec::Pull::kAlways,
-      .entrypoint = Words{"/bin/app", "010"},
+      .entrypoint = Strings{"/bin/app", "010"},
       .command = {"serve", "--title", "two words"},
       .labels = {{"a", "b=c"}, {"bare", ""}},
       .user = "1000",
@@ -135,7 +135,7 @@ TEST_F(ComposeTest, ReadsTheAlternativeForms) {
   EXPECT_EQ(Container("restart: on-failure:3").restart.max_attempts, 3);
   EXPECT_EQ(Container("deploy: {restart_policy: {condition: unless-stopped}}").restart,
             RestartPolicy());
-  EXPECT_EQ(Container("entrypoint: ''").entrypoint, Words());
+  EXPECT_EQ(Container("entrypoint: ''").entrypoint, Strings());
   EXPECT_EQ(Container("entrypoint:").entrypoint, std::nullopt);
   EXPECT_THAT(Container("healthcheck: {test: [CMD, a, b]}").health.command, ElementsAre("a", "b"));
   EXPECT_TRUE(Container("healthcheck: {test: [NONE]}").health.disabled);
@@ -189,7 +189,7 @@ TEST_F(ComposeTest, OwnKeysWinOverMergedOnes) {
                                  "services: {web: {user: own, <<: [*a, *b]}}\n")
                                  .jobs[0]
                                  .spec.container;
-  EXPECT_THAT((Words{spec.user, spec.working_dir, spec.image}), ElementsAre("own", "/a", "b"));
+  EXPECT_THAT((Strings{spec.user, spec.working_dir, spec.image}), ElementsAre("own", "/a", "b"));
 }
 
 TEST_F(ComposeTest, EncodingsAndLineEndsDoNotMatter) {

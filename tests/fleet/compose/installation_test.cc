@@ -37,8 +37,8 @@ class InstallationTest : public ComposeTest {
     return installation;
   }
 
-  static Words NamesIn(const Installation& installation) {
-    Words names;
+  static Strings NamesIn(const Installation& installation) {
+    Strings names;
     for (const JobRequest& job : installation.jobs) {
       names.push_back(job.name);
       for (const Mount& mount : job.spec.container.mounts) names.push_back(mount.volume);
@@ -61,7 +61,7 @@ TEST_F(InstallationTest, TheFirstProjectHasThePlainNamesAndASecondItsOwn) {
   EXPECT_THAT(NamesIn(blog), ElementsAre("blog-db", "stele-blog.data", "blog-web"));
   EXPECT_THAT(blog.warnings, testing::Each(HasSubstr("use -p shop")));
   EXPECT_EQ(blog.jobs[1].spec.after[0].job, "blog-db");
-  EXPECT_EQ(blog.jobs[1].spec.placement.beside, Words{"blog-db"});
+  EXPECT_EQ(blog.jobs[1].spec.placement.beside, Strings{"blog-db"});
   EXPECT_EQ(Apply("shop").jobs, shop.jobs);
   EXPECT_EQ(Apply("blog").jobs, blog.jobs);
 }
@@ -83,7 +83,7 @@ TEST_F(InstallationTest, ARenamedServiceKeepsItsVolume) {
   const Installation renamed = Apply(
       "shop", "services: {sql: {image: a, volumes: [data:/data]}, web: {image: a, profiles: [x]}}");
   EXPECT_THAT(NamesIn(renamed), ElementsAre("sql", "stele.db.data"));
-  EXPECT_EQ(renamed.orphans, Words{"db"});
+  EXPECT_EQ(renamed.orphans, Strings{"db"});
 }
 
 TEST_F(InstallationTest, NothingStartsEmptyBesideItsLikelyDataWithoutAWarning) {
@@ -131,15 +131,15 @@ TEST_F(InstallationTest, ARequestByFlagsKeepsTheProjectsVolume) {
 
 TEST_F(InstallationTest, APortOrADomainLeadsToOneJob) {
   const std::string web = absl::StrCat(kWeb, "    ports: [\"80:80\"]\n");
-  EXPECT_TRUE(IsEntrance(
+  EXPECT_TRUE(IsIngressPort(
       Apply("shop", web + "    x-stele: {domains: a.example}").jobs[0].spec.container.ports[0]));
   EXPECT_THAT(Refusal("blog", web), HasSubstr("already answers on port 80/tcp for web"));
   EXPECT_THAT(Refusal("blog", absl::StrCat(kWeb, "    x-stele: {domains: a.example}")),
               HasSubstr("leads to web"));
   const Installation pinned =
       Apply("blog", web + "    deploy: {placement: {constraints: [host==h2]}}");
-  EXPECT_FALSE(IsEntrance(pinned.jobs[0].spec.container.ports[0]));
-  EXPECT_TRUE(IsEntrance(Apply("shop", web).jobs[0].spec.container.ports[0]));
+  EXPECT_FALSE(IsIngressPort(pinned.jobs[0].spec.container.ports[0]));
+  EXPECT_TRUE(IsIngressPort(Apply("shop", web).jobs[0].spec.container.ports[0]));
 }
 
 TEST_F(InstallationTest, TheDirectoryOfTheFilesDoesNotChangeTheJobs) {
@@ -209,7 +209,7 @@ TEST_F(InstallationTest, BuildsFollowTheImagesThatTheyNameAndThenTheirDependenci
   d: {build: ., depends_on: [e]}
   e: {build: .}
 )");
-  Words order;
+  Strings order;
   for (const ImageBuild& build : file.builds) order.push_back(build.image);
   EXPECT_THAT(order, ElementsAre("p-c", "p-b", "p-a", "p-e", "p-d"));
 }
@@ -240,11 +240,11 @@ TEST(FleetMigration, OnlyUpdatesThatWaitForItsEndAreWithdrawnWithIt) {
   update("beside", {{"migrate"}});
   Job& done = update("done", {{"migrate", Dependency::Condition::kCompleted}});
   done = Completed(done);
-  EXPECT_EQ(UpdatesWaitingFor(state, "migrate"), (Words{"web", "front"}));
-  EXPECT_EQ(UpdatesWaitingFor(state, "web"), Words());
-  EXPECT_EQ(UpdatesWaitingFor(state, "absent"), Words());
+  EXPECT_EQ(UpdatesWaitingFor(state, "migrate"), (Strings{"web", "front"}));
+  EXPECT_EQ(UpdatesWaitingFor(state, "web"), Strings());
+  EXPECT_EQ(UpdatesWaitingFor(state, "absent"), Strings());
   migration = Completed(migration);
-  EXPECT_EQ(UpdatesWaitingFor(state, "migrate"), Words());
+  EXPECT_EQ(UpdatesWaitingFor(state, "migrate"), Strings());
 }
 
 }  // namespace

@@ -199,12 +199,12 @@ TEST_F(ProjectTest, ALaterFileIsLaidOverAnEarlierOne) {
 )"));
   ASSERT_EQ(file.jobs.size(), 2);
   const ContainerSpec& spec = file.jobs[0].spec.container;
-  EXPECT_EQ(spec.command, Words{"two"});
+  EXPECT_EQ(spec.command, Strings{"two"});
   EXPECT_EQ(spec.environment, (StringMap{{"A", "one"}, {"B", "two"}, {"C", "first-directory"}}));
   EXPECT_EQ(spec.ports.size(), 2);
-  EXPECT_THAT((Words{spec.mounts.at(0).source, spec.mounts.at(1).source}),
+  EXPECT_THAT((Strings{spec.mounts.at(0).source, spec.mounts.at(1).source}),
               ElementsAre("w", "other"));
-  EXPECT_EQ(spec.options.dns, Words{"10.0.0.2"});
+  EXPECT_EQ(spec.options.dns, Strings{"10.0.0.2"});
   EXPECT_EQ(spec.user, "");
   Save("sub/more.yaml", "services:\n  web:\n    init: maybe\n");
   EXPECT_THAT(Errors(kWeb), ElementsAre(HasSubstr("sub/more.yaml:3: services.web.init")));

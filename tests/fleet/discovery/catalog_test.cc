@@ -12,8 +12,8 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
-Words AddressesAt(const Catalog& catalog, const Words& path) {
-  Words addresses;
+Strings AddressesAt(const Catalog& catalog, const Strings& path) {
+  Strings addresses;
   for (const ServiceRecord& record : catalog.Find(path)) addresses.push_back(record.Address());
   return addresses;
 }
@@ -46,10 +46,10 @@ TEST(CatalogTest, ReadsTheRecordsOfOtherWriters) {
 
 TEST(CatalogTest, AMalformedRecordHurtsOnlyItself) {
   for (const std::string& value :
-       Words{"", "[]", "{}", R"({"host":7})", R"({"host":"a b"})", R"({"host":"10.0.0.256"})",
-             R"({"host":"a","port":65536})", R"({"host":"a","port":"80"})",
-             R"({"host":"a","ttl":-1})", R"({"host":"10.0.0.1\u0000"})",
-             R"({"host":)" + std::string(100'000, '[') + std::string(100'000, ']') + "}"}) {
+       Strings{"", "[]", "{}", R"({"host":7})", R"({"host":"a b"})", R"({"host":"10.0.0.256"})",
+               R"({"host":"a","port":65536})", R"({"host":"a","port":"80"})",
+               R"({"host":"a","ttl":-1})", R"({"host":"10.0.0.1\u0000"})",
+               R"({"host":)" + std::string(100'000, '[') + std::string(100'000, ']') + "}"}) {
     Catalog catalog("fleet.internal");
     catalog.Apply(dns::SnapshotOf(
         {{"web/a", ServiceValue("10.0.0.1", 80)}, {"web/\n", ServiceValue("10.0.0.2", 80)}}));

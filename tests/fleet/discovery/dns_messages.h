@@ -44,11 +44,11 @@ inline std::string UpstreamReplyTo(const std::string& wire,
 }
 
 // The response code, then the records of all sections as in a zone file.
-inline Words Describe(const std::string& wire) {
+inline Strings Describe(const std::string& wire) {
   const Packet packet = ParsePacket(wire);
   if (packet == nullptr) return {"no reply"};
   if (ldns_pkt_id(packet.get()) != kTestQueryId) return {"wrong ID"};
-  Words lines = {ldns_lookup_by_id(ldns_rcodes, ldns_pkt_get_rcode(packet.get()))->name};
+  Strings lines = {ldns_lookup_by_id(ldns_rcodes, ldns_pkt_get_rcode(packet.get()))->name};
   for (const ldns_rr_list* section :
        {ldns_pkt_answer(packet.get()), ldns_pkt_authority(packet.get()),
         ldns_pkt_additional(packet.get())}) {

@@ -72,7 +72,7 @@ class MockUpstream {
 
 class DnsServerTest : public ::testing::Test {
  protected:
-  void Start(const Words& upstreams, const std::string& listen = "127.0.0.1:0") {
+  void Start(const Strings& upstreams, const std::string& listen = "127.0.0.1:0") {
     catalog_.Apply(SnapshotOf({{"web/a", ServiceValue("10.0.0.1", 80)}}));
     server_ = DnsServer::Start(catalog_, {listen, upstreams}).value();
   }
@@ -83,7 +83,7 @@ class DnsServerTest : public ::testing::Test {
     return channel;
   }
 
-  Words Ask(const std::string& name, bool over_tcp) const {
+  Strings Ask(const std::string& name, bool over_tcp) const {
     MessageChannel channel = Send(name, over_tcp);
     return Describe(Receive(channel));
   }

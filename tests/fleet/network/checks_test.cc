@@ -22,9 +22,9 @@ View WithProbeOnH2() {
   return view;
 }
 
-Words Joined(const std::vector<Words>& calls) {
-  Words lines;
-  for (const Words& call : calls) lines.push_back(absl::StrJoin(call, " "));
+Strings Joined(const std::vector<Strings>& calls) {
+  Strings lines;
+  for (const Strings& call : calls) lines.push_back(absl::StrJoin(call, " "));
   return lines;
 }
 

@@ -43,9 +43,9 @@ TEST(NetworkCommands, RulesHaveAddressesAndNoNames) {
 
 TEST(NetworkCommands, IptablesGetsEachRuleOnce) {
   for (std::string listing : {"-P FORWARD DROP\n", "-N DOCKER-USER\n"}) {
-    const std::vector<Words> calls = MissingIptablesRules(listing);
+    const std::vector<Strings> calls = MissingIptablesRules(listing);
     EXPECT_EQ(calls.size(), listing[1] == 'P' ? 2 : 6);
-    for (const Words& call : calls) {
+    for (const Strings& call : calls) {
       listing += "-A " + absl::StrJoin(call.begin() + 1, call.end(), " ") + "\n";
     }
     EXPECT_THAT(MissingIptablesRules(listing), IsEmpty());

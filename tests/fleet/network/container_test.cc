@@ -25,7 +25,7 @@ Json NetworkPart(const Assignment& assignment, const std::string& directory = ""
   return body;
 }
 
-TEST(ContainerNetwork, TheEnginePublishesWhatIsNoEntrance) {
+TEST(ContainerNetwork, TheEnginePublishesWhatIsNoIngressPort) {
   Assignment assignment = WithEveryKindOfPort();
   Json body = NetworkPart(assignment);
   EXPECT_EQ(body["HostConfig"]["NetworkMode"], "bridge");
@@ -62,7 +62,7 @@ TEST(ContainerNetwork, AJobsNameServersAreTheAgentsUpstreams) {
 TEST(ContainerNetwork, TheHostsSearchDomainsApplyUnlessTheJobHasItsOwn) {
   const std::string file = absl::StrCat(::testing::TempDir(), "resolv-", getpid());
   ASSERT_TRUE(WriteAtomically(file, "domain old\nsearch corp fleet.internal\tlab . # x\n").ok());
-  const auto domains = [&file](const Words& own) {
+  const auto domains = [&file](const Strings& own) {
     Assignment assignment;
     assignment.container.options.dns_search = own;
     Json body;

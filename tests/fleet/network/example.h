@@ -24,7 +24,7 @@ inline View ThreeHosts() {
 // Its virtual address ends with the count of jobs so far. Its instances are JOB-1, JOB-2 and so on,
 // and `places` are the ends of their addresses, such as `21.2` on h1.
 inline void AddJob(View& view, const std::string& name, const std::string& project,
-                   const std::vector<Attachment>& networks, const Words& places,
+                   const std::vector<Attachment>& networks, const Strings& places,
                    const std::vector<Port>& ports = {}, std::vector<Domain> domains = {}) {
   const int64_t number = std::ssize(view.jobs) + 1;
   view.jobs[name] = {name, number, project, networks, std::move(domains)};

@@ -70,7 +70,7 @@ TEST(NetworkNames, DependOnWhoAsks) {
         dns::Answer(catalog, {.wire = dns::QueryFor(each.name, each.type),
                               .may_forward = true,
                               .client_address = each.client});
-    const Words lines = dns::Describe(decision.reply);
+    const Strings lines = dns::Describe(decision.reply);
     std::string found;
     for (const std::string& line : lines) {
       if (line.find(" IN ") == std::string::npos || line.find(" SOA ") != std::string::npos) {

@@ -21,7 +21,7 @@ std::string Short(const Target& target) {
 
 // Such as `tcp 80,81 > 21.2 22.2; > 21.2`.
 std::string Shown(const std::vector<Spread>& spreads) {
-  Words lines;
+  Strings lines;
   for (const Spread& spread : spreads) {
     lines.push_back(spread.ports.empty() ? ">"
                                          : absl::StrCat(ProtocolName(spread.protocol), " ",
@@ -31,8 +31,8 @@ std::string Shown(const std::vector<Spread>& spreads) {
   return absl::StrJoin(lines, "; ");
 }
 
-Words Shown(const std::vector<Site>& sites) {
-  Words lines;
+Strings Shown(const std::vector<Site>& sites) {
+  Strings lines;
   for (const Site& site : sites) lines.push_back(site.name + " > " + Short(site.target));
   return lines;
 }
@@ -54,7 +54,7 @@ TEST(NetworkPlan, ChoosesTargetsByReadinessAndPlace) {
   for (const auto& each : cases) {
     const Plan plan = PlanOfH1(view, each.ready);
     EXPECT_EQ(Shown(plan.services), each.service);
-    EXPECT_EQ(Shown(plan.entrances), each.entrance);
+    EXPECT_EQ(Shown(plan.ingress_ports), each.entrance);
   }
 }
 
@@ -78,7 +78,7 @@ TEST(NetworkPlan, MapsPorts) {
     View view = ThreeHosts();
     AddJob(view, "web", "a", {{"net"}}, {"21.2"}, each.ports);
     EXPECT_EQ(Shown(PlanOfH1(view).services), each.service);
-    EXPECT_EQ(Shown(PlanOfH1(view).entrances), each.entrance);
+    EXPECT_EQ(Shown(PlanOfH1(view).ingress_ports), each.entrance);
   }
 }
 
@@ -105,7 +105,7 @@ TEST(NetworkPlan, IgnoresAnInstanceOutsideItsHostsSubnet) {
     View view = ThreeHosts();
     AddJob(view, "web", "a", {{"net"}}, {"21.2"}, {{80, 80}});
     view.endpoints["web-1"].address = address;
-    EXPECT_EQ(Shown(PlanOfH1(view).entrances), "") << address;
+    EXPECT_EQ(Shown(PlanOfH1(view).ingress_ports), "") << address;
   }
 }
 
@@ -114,7 +114,7 @@ TEST(NetworkPlan, GivesAPortToOneJobAndNotAgainstAnotherProgram) {
   AddJob(view, "first", "a", {{"a"}}, {"22.2"}, {{80, 80}, {22, 22}});
   AddJob(view, "again", "b", {{"b"}}, {"21.2"}, {{80, 80}});
   const Plan plan = PlanOfH1(view, {"again-1"}, {{Protocol::kTcp, 22}});
-  EXPECT_EQ(Shown(plan.entrances), "tcp 80 > 22.2");
+  EXPECT_EQ(Shown(plan.ingress_ports), "tcp 80 > 22.2");
   EXPECT_THAT(plan.faults,
               ElementsAre(Saying("another program has port 22"), Saying("because first has it")));
 }
@@ -126,11 +126,11 @@ TEST(NetworkPlan, RoutesDomainsAndLeavesOtherNamesToTheJobWithThePort) {
   Plan plan = PlanOfH1(view);
   EXPECT_THAT(Shown(plan.http_sites), ElementsAre("a.example > 0.2:82", "*.shop.example > 0.2:81",
                                                   "*.example > 0.1:8000", " > 0.1:8000"));
-  EXPECT_EQ(Shown(plan.entrances), "tcp 443 > 22.2:8443");
+  EXPECT_EQ(Shown(plan.ingress_ports), "tcp 443 > 22.2:8443");
   EXPECT_THAT(Shown(plan.services), HasSubstr("> 23.2"));
   plan = MakePlan(view, {.subnet = Net("10.80.21.0/24"), .mtu = 1420, .has_proxy = false});
   EXPECT_THAT(plan.http_sites, IsEmpty());
-  EXPECT_THAT(Shown(plan.entrances), HasSubstr("tcp 80 > 22.2:8000"));
+  EXPECT_THAT(Shown(plan.ingress_ports), HasSubstr("tcp 80 > 22.2:8000"));
   EXPECT_THAT(plan.faults, ::testing::Contains(Saying("install haproxy")));
 }
 

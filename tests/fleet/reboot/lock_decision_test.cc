@@ -25,8 +25,8 @@ Voters Cluster(uint64_t size) {
   return voters;
 }
 
-Words MembersOn(const Claim& claim) {
-  Words names;
+Strings MembersOn(const Claim& claim) {
+  Strings names;
   for (const Voter& voter : VotersOn(claim, Cluster(3))) names.push_back(voter.name);
   return names;
 }

@@ -68,7 +68,7 @@ class DataHistory {
   // Either service may have the volume, and the other one may be gone.
   void Apply(const std::string& project) {
     ComposeFile file = {.jobs = {}, .warnings = {}, .project = project};
-    Words services = time_.Chance(60) ? Words{"db", "sql"} : Words{"sql", "db"};
+    Strings services = time_.Chance(60) ? Strings{"db", "sql"} : Strings{"sql", "db"};
     if (time_.Chance(60)) services.pop_back();
     for (const std::string& service : services) {
       file.services.insert(service);
@@ -90,7 +90,7 @@ class DataHistory {
     SimHost& source = world_.hosts[from];
     SimHost& target = world_.hosts[(from + 1) % world_.hosts.size()];
     const auto found = std::ranges::find_if(state().volumes, [&](const auto& each) {
-      return each.first.second == source.host.name && IsInForce(each.second.volume);
+      return each.first.second == source.host.name && IsActive(each.second.volume);
     });
     if (found == state().volumes.end() || !IsCurrent(found->second.volume)) return;
     Volume copy = found->second.volume;
@@ -114,7 +114,7 @@ class DataHistory {
       ++(target.data[copy.content] = source.data.at(copy.name)).moves;
       if (time_.Chance(50)) Fault();
       time_.Trace("user", absl::StrCat("moving ", copy.name, " to ", copy.host));
-      change.Append(Succession(state(), copy));
+      change.Append(ActivateCopy(state(), copy));
     }
     world_.store.Commit(change).IgnoreError();
   }
@@ -134,14 +134,14 @@ class DataHistory {
     copy.content = absl::StrCat(++last_id_);
     host.data[copy.content] = host.data.at(copy.name);
     time_.Trace("user", absl::StrCat("importing ", copy.name, " on ", copy.host));
-    world_.store.Commit(Succession(state(), copy)).IgnoreError();
+    world_.store.Commit(ActivateCopy(state(), copy)).IgnoreError();
   }
 
   // Whether the records and the host's agent agree that this is the copy to use. A real agent is
   // asked only after it has seen the command's ticket, so it knows of a pending copy.
   bool IsCurrent(const Volume& copy) const {
     const auto& agent = world_.agents[static_cast<size_t>(copy.host.back() - '0')];
-    return IsInForce(copy) && !copy.pending && !copy.origin.empty() &&
+    return IsActive(copy) && !copy.pending && !copy.origin.empty() &&
            RivalsOf(state(), copy).size() == 1 && agent != nullptr &&
            agent->agent().DoubtAbout(copy.name).empty();
   }

@@ -210,7 +210,7 @@ TEST_F(ProjectScenario, ADisposableJobLeavesItsData) {
 
 TEST_F(ProjectScenario, AnImagesVolumeSurvivesAnUpdateAndNeverHasTwoUsers) {
   Start(Web(1, "db1", "db"));
-  const Words volumes = VolumesOf(world_.Running("db")[0]->assignment);
+  const Strings volumes = VolumesOf(world_.Running("db")[0]->assignment);
   world_.Deploy(Web(1, "db2", "db"));
   EXPECT_EQ(world_.Until([&] { return world_.Running("db").size() > 1; }, Minutes(1)),
             absl::InfiniteDuration());

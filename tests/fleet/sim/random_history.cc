@@ -58,7 +58,7 @@ class History {
       container.health = {.http_path = "/", .interval = absl::Seconds(2)};
     }
     if (time_.Chance(15)) {
-      container.image = Words{"crashes", "deaf", "missing"}[static_cast<size_t>(time_.Below(3))];
+      container.image = Strings{"crashes", "deaf", "missing"}[static_cast<size_t>(time_.Below(3))];
     }
     if (time_.Chance(8)) {
       container.image = "batch";

@@ -88,7 +88,7 @@ class ReleaseHistory {
     spec.ready_timeout = absl::Seconds(10);
     const bool fails = may_fail && time_.Chance(15);
     if (fails) {
-      spec.image = Words{"crashes", "deaf", "missing"}[static_cast<size_t>(time_.Below(3))];
+      spec.image = Strings{"crashes", "deaf", "missing"}[static_cast<size_t>(time_.Below(3))];
     }
     if (time_.Chance(8)) job.spec.update.on_failure = UpdatePolicy::OnFailure::kPause;
     if (name == kDatabase) spec.mounts = {{Mount::Type::kVolume, "data", "/data"}};
@@ -110,7 +110,8 @@ class ReleaseHistory {
   }
 
   void EditFile(bool may_fail) {
-    for (const std::string& name : Words{kDatabase, kMigration, "s1", "s2", "s3", "s4", kWorker}) {
+    for (const std::string& name :
+         Strings{kDatabase, kMigration, "s1", "s2", "s3", "s4", kWorker}) {
       const auto is_gone = [this](const Dependency& each) { return !file_.contains(each.job); };
       const bool is_sound = file_.contains(name) &&
                             std::ranges::none_of(file_[name].spec.after, is_gone) &&

@@ -7,8 +7,8 @@
 
 namespace stele::fleet::sim {
 
-Words VolumesOf(const Assignment& assignment) {
-  Words names;
+Strings VolumesOf(const Assignment& assignment) {
+  Strings names;
   for (const Mount& mount : assignment.container.mounts) {
     names.push_back(VolumeNameOf(assignment.job, mount));
   }
@@ -24,7 +24,7 @@ absl::StatusOr<Image> SimHost::Pull(const Assignment& assignment) const {
   if (tag == "missing") return absl::NotFoundError("cannot pull missing");
   const bool takes_tag = assignment.image.empty() && digests.contains(tag);
   return Image{takes_tag ? digests.at(tag) : assignment.image,
-               tag.starts_with("db") ? Words{"/db"} : Words()};
+               tag.starts_with("db") ? Strings{"/db"} : Strings()};
 }
 
 absl::Duration SimHost::Delay(int64_t low_ms, int64_t high_ms) {

@@ -27,7 +27,7 @@ struct SimContainer {
 };
 
 // The names of the volumes that the container mounts.
-Words VolumesOf(const Assignment& assignment);
+Strings VolumesOf(const Assignment& assignment);
 
 // What a volume really has, whatever its label and its record say.
 struct SimData {

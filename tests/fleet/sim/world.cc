@@ -91,7 +91,7 @@ void World::Deploy(const JobRequest& request) {
 }
 
 StoredProject World::Draft(const std::string& project, std::vector<JobRequest> jobs) const {
-  Words removed = JobsOfProject(store.state(), project);
+  Strings removed = JobsOfProject(store.state(), project);
   for (JobRequest& job : jobs) {
     job.spec.container.project = project;
     job.spec.container.service = job.name;
@@ -195,7 +195,7 @@ void World::CheckStart(const SimHost& host, const SimContainer& started) {
 
 void World::CheckData(const SimHost& host, const Assignment& assignment) {
   const ContainerSpec& spec = assignment.container;
-  const Words volumes = VolumesOf(assignment);
+  const Strings volumes = VolumesOf(assignment);
   if (spec.disposable) return;
   if (spec.image.starts_with("db") && volumes.size() == spec.mounts.size()) {
     time.Violate(assignment.id + " starts on an empty volume that has no name");

@@ -12,7 +12,7 @@ namespace {
 
 TEST(FleetEngine, TheFenceRunsWhatTheImageWouldHaveRun) {
   const Json image = Json::parse(R"({"Config":{"Entrypoint":["entry"],"Cmd":["default"]}})");
-  const auto command = [&](std::optional<Words> entrypoint, Words arguments) {
+  const auto command = [&](std::optional<Strings> entrypoint, Strings arguments) {
     Assignment assignment = {"h1", "a-1-1", "a", 1, 1, {"a"}};
     assignment.container.exclusive = true;
     assignment.container.entrypoint = std::move(entrypoint);
@@ -20,12 +20,12 @@ TEST(FleetEngine, TheFenceRunsWhatTheImageWouldHaveRun) {
     const Json body = CreateBody(assignment, {.fence_directory = "/f"}, {image});
     EXPECT_EQ(JsonText(body["Entrypoint"]), R"(["/.stele/stele-fence","/.stele/a-1-1.deadline"])");
     EXPECT_EQ(JsonText(body["HostConfig"]["Binds"]), R"(["/f:/.stele:ro,z"])");
-    return body["Cmd"].get<Words>();
+    return body["Cmd"].get<Strings>();
   };
-  EXPECT_EQ(command({}, {}), (Words{"entry", "default"}));
-  EXPECT_EQ(command({}, {"own"}), (Words{"entry", "own"}));
-  EXPECT_EQ(command(Words{"other"}, {}), (Words{"other"}));
-  EXPECT_EQ(command(Words(), {"own"}), (Words{"own"}));
+  EXPECT_EQ(command({}, {}), (Strings{"entry", "default"}));
+  EXPECT_EQ(command({}, {"own"}), (Strings{"entry", "own"}));
+  EXPECT_EQ(command(Strings{"other"}, {}), (Strings{"other"}));
+  EXPECT_EQ(command(Strings(), {"own"}), (Strings{"own"}));
 }
 
 TEST(FleetEngine, TheImagesHealthCheckAppliesUnlessTheJobHasItsOwn) {
@@ -48,8 +48,8 @@ TEST(FleetEngine, AnImagesVolumeIsMountedOnlyWhereNothingElseIs) {
                                  {Mount::Type::kVolume, ".", "/own"}};
   assignment.image_volumes = {{"/db", "v1"}, {"/named", "v2"}, {"/old", "v3"}, {"/own", "v4"}};
   const Json image = Json::parse(R"({"Config":{"Volumes":{"/db/":{},"/named":{}}}})");
-  EXPECT_EQ(CreateBody(assignment, {}, {image})["HostConfig"]["Binds"].get<Words>(),
-            (Words{"stele.a.named:/named", "v1:/db", "v4:/own"}));
+  EXPECT_EQ(CreateBody(assignment, {}, {image})["HostConfig"]["Binds"].get<Strings>(),
+            (Strings{"stele.a.named:/named", "v1:/db", "v4:/own"}));
 }
 
 TEST(FleetEngine, LogsAreBoundedWithoutChangingTheEnginesDriver) {
@@ -107,7 +107,7 @@ TEST(FleetEngine, UnusedImagesExpireByAgeAndByNumber) {
                            {"other", "b", hours(9)},
                            {"old", "c", hours(10)}},
                           absl::Hours(10), now),
-            (Words{"third", "old"}));
+            (Strings{"third", "old"}));
 }
 
 TEST(FleetEngine, FramesMayBeSplitAnywhere) {

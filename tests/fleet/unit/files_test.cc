@@ -116,7 +116,7 @@ TEST_F(FleetFiles, ASentFileNeverReplacesWhatAContainerWrote) {
   EXPECT_FALSE(fs::exists(data / "gone"));
   Seed({});
   EXPECT_EQ(Content(data / "db"), "rows");
-  EXPECT_EQ(files_->StandIns(), Words{"stele-p..data"});
+  EXPECT_EQ(files_->StandIns(), Strings{"stele-p..data"});
 }
 
 TEST_F(FleetFiles, ALinkInAVolumeLeadsNowhere) {

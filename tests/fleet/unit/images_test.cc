@@ -38,11 +38,11 @@ Changes GoldenImagesAndCertificates() {
 TEST(ProjectReleases, TheirRecordsOpenWhole) {
   const Changes golden = GoldenFleetRecords("/tests/fleet/unit/golden/releases.txt");
   FleetState state;
-  ASSERT_EQ(state.Apply(golden), Words());
+  ASSERT_EQ(state.Apply(golden), Strings());
   const StoredProject& project = state.projects.at("shop");
-  const Words written = {Encode(*project.release), Encode(*project.InBaseline("web")),
-                         Encode(*state.hosts.at("h1").host),
-                         Encode(*state.instances.begin()->second.status)};
+  const Strings written = {Encode(*project.release), Encode(*project.InBaseline("web")),
+                           Encode(*state.hosts.at("h1").host),
+                           Encode(*state.instances.begin()->second.status)};
   ASSERT_EQ(written.size(), golden.entries.size());
   for (size_t i = 0; i < written.size(); ++i) {
     EXPECT_EQ(Json::parse(written[i]), Json::parse(*golden.entries[i].value));
@@ -52,15 +52,15 @@ TEST(ProjectReleases, TheirRecordsOpenWhole) {
 TEST(PushedImages, TheirRecordsAndThoseOfHttpsOpenWhole) {
   const Changes golden = GoldenImagesAndCertificates();
   FleetState state;
-  ASSERT_EQ(state.Apply(golden), Words());
-  const Words written = {Encode(*state.jobs.at("web").job),
-                         Encode(*state.hosts.at("h1").host),
-                         Encode(state.network_jobs.at("web")),
-                         Encode(state.images.at("team/web:latest")),
-                         Encode(*state.tls.settings),
-                         Encode(state.tls.certificates.at("a.example")),
-                         Encode(state.tls.orders.at("a.example")),
-                         Encode(*DecodeAcmeAccount(*golden.entries.back().value))};
+  ASSERT_EQ(state.Apply(golden), Strings());
+  const Strings written = {Encode(*state.jobs.at("web").job),
+                           Encode(*state.hosts.at("h1").host),
+                           Encode(state.network_jobs.at("web")),
+                           Encode(state.images.at("team/web:latest")),
+                           Encode(*state.tls.settings),
+                           Encode(state.tls.certificates.at("a.example")),
+                           Encode(state.tls.orders.at("a.example")),
+                           Encode(*DecodeAcmeAccount(*golden.entries.back().value))};
   ASSERT_EQ(written.size(), golden.entries.size());
   for (size_t i = 0; i < written.size(); ++i) {
     EXPECT_EQ(Json::parse(written[i]), Json::parse(*golden.entries[i].value));
@@ -121,9 +121,9 @@ TEST(PushedImages, ANeededImageSurvivesTheLossOfTheList) {
   namespace fs = std::filesystem;
   std::string directory = ::testing::TempDir() + "stele-blobs-XXXXXX";
   ASSERT_NE(mkdtemp(directory.data()), nullptr);
-  Words announced;
+  Strings announced;
   ImageHolder holder({}, directory, directory + "/no-engine",
-                     [&](Words ids) { announced = std::move(ids); });
+                     [&](Strings ids) { announced = std::move(ids); });
   const BlobStore& blobs = holder.blobs();
   fs::create_directories(blobs.directory());
   const auto add = [&](const std::string& content) {

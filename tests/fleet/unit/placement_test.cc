@@ -47,14 +47,14 @@ Entry Mounting(const std::string& name, const std::vector<Mount>& mounts, int64_
 
 Plan PlanOf(const Records& records) {
   FleetState state;
-  EXPECT_EQ(state.Apply({true, 1, records}), Words());
+  EXPECT_EQ(state.Apply({true, 1, records}), Strings());
   return Schedule(state, {absl::UnixEpoch()});
 }
 
 // Such as `db/1 h2`, and the reason for what cannot be placed.
 std::string Outcome(const Records& records) {
   const Plan plan = PlanOf(records);
-  Words lines;
+  Strings lines;
   for (const Action& action : plan.actions) {
     if (action.write) {
       lines.push_back(
@@ -80,7 +80,7 @@ void ExpectOutcomes(const std::vector<Row>& rows) {
 
 TEST(FleetPlacement, DataHoldsASlot) {
   const Entry db = Mounting("db", {Named("data")});
-  const auto copy = [](const char* host, const Words& users = {"db/1"}, bool released = false) {
+  const auto copy = [](const char* host, const Strings& users = {"db/1"}, bool released = false) {
     return Has({.host = host, .name = "stele.db.data", .users = users, .released = released});
   };
   ExpectOutcomes({

@@ -34,7 +34,7 @@ Changes GoldenRecords(const std::string& name = "format1.txt") {
 JobSpec FullSpec() {
   return {{.image = "registry.example/shop/web:2",
            .pull = ContainerSpec::Pull::kAlways,
-           .entrypoint = Words(),
+           .entrypoint = Strings(),
            .command = {"serve", "--fast"},
            .environment = {{"MODE", "no"}},
            .labels = {{"team", "shop"}},
@@ -67,7 +67,7 @@ JobSpec FullSpec() {
 
 TEST(FleetRecords, Format1OpensWhole) {
   FleetState state;
-  EXPECT_EQ(state.Apply(GoldenRecords()), Words());
+  EXPECT_EQ(state.Apply(GoldenRecords()), Strings());
   EXPECT_EQ(state.jobs.at("web").job, (Job{"web",
                                            {3, FullSpec()},
                                            JobVersion{1, {{"web:1"}}, true},
@@ -114,15 +114,15 @@ TEST(FleetRecords, Format1KeepsItsDefaults) {
 TEST(FleetRecords, Format2OpensWhole) {
   const Changes golden = GoldenRecords("format2.txt");
   FleetState state;
-  ASSERT_EQ(state.Apply(golden), Words());
+  ASSERT_EQ(state.Apply(golden), Strings());
   const Instance& instance = state.instances.at({"blog-web-1-b", "h1"});
-  const Words written = {Encode(*state.jobs.at("blog-web").job),
-                         Encode(*state.hosts.at("h1").host),
-                         Encode(*instance.assignment),
-                         Encode(*instance.status),
-                         Encode(state.volumes.at({"stele-blog.data", "h1"}).volume),
-                         Encode(state.network_jobs.at("blog-web")),
-                         Encode(*DecodeEndpoint("blog-web-1-b", *golden.entries.back().value))};
+  const Strings written = {Encode(*state.jobs.at("blog-web").job),
+                           Encode(*state.hosts.at("h1").host),
+                           Encode(*instance.assignment),
+                           Encode(*instance.status),
+                           Encode(state.volumes.at({"stele-blog.data", "h1"}).volume),
+                           Encode(state.network_jobs.at("blog-web")),
+                           Encode(*DecodeEndpoint("blog-web-1-b", *golden.entries.back().value))};
   ASSERT_EQ(written.size(), golden.entries.size());
   for (size_t i = 0; i < written.size(); ++i) {
     EXPECT_EQ(Json::parse(written[i]), Json::parse(*golden.entries[i].value));
@@ -180,8 +180,8 @@ TEST(FleetRecords, DamagedRecordsNeverStopTheScheduler) {
   for (int round = 0; round < 1000; ++round) {
     Changes changes = GoldenRecords(round % 2 == 0 ? "format1.txt" : "format2.txt");
     std::string& value = *changes.entries[random() % changes.entries.size()].value;
-    const Words pieces = {"",     "-",   "0", "99999999999999999999", "9223372036854775807",
-                          "null", "\xff"};
+    const Strings pieces = {"",     "-",   "0", "99999999999999999999", "9223372036854775807",
+                            "null", "\xff"};
     value.replace(random() % value.size(), random() % 3, pieces[random() % pieces.size()]);
     changes.entries.push_back({JobKey("good"), Encode(Job{"good", {1, {{"a"}}}})});
     changes.entries.push_back({HostKey("h2"), Encode(Host{"h2", "10.0.0.2"})});

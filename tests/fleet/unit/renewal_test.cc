@@ -25,7 +25,7 @@ class OrderingFleet {
     Schedule schedule{name};
   };
 
-  explicit OrderingFleet(const Words& domains) {
+  explicit OrderingFleet(const Strings& domains) {
     Put(kTlsSettingsKey, Encode(TlsSettings{kAcmeUrl, "a@example.com", "", "key"}));
     for (const std::string& domain : domains) jobs["web"].domains.push_back({domain, 80});
   }

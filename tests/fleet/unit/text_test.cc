@@ -4,7 +4,7 @@
 
 #include "src/fleet/model/host.h"
 #include "src/fleet/model/program_versions.h"
-#include "src/fleet/model/visitor_ports.h"
+#include "src/fleet/model/traffic_ports.h"
 
 namespace stele::fleet {
 namespace {

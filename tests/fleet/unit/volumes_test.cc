@@ -60,7 +60,7 @@ TEST(FleetVolumes, Format3OpensWhole) {
   EXPECT_EQ(snapshots[1].kind, Snapshot::Kind::kDraft);  // its second part is missing
 }
 
-Snapshots SnapshotsWithOrigins(const Words& origins) {
+Snapshots SnapshotsWithOrigins(const Strings& origins) {
   Snapshots all;
   for (const std::string& origin : origins) {
     all.push_back({Snapshot::Kind::kFiles,
@@ -72,7 +72,7 @@ Snapshots SnapshotsWithOrigins(const Words& origins) {
 }
 
 TEST(FleetVolumes, ARestoreDoesNotGuessBetweenHistories) {
-  const std::map<Words, int64_t> cases = {
+  const std::map<Strings, int64_t> cases = {
       {{"a", "a"}, 2},
       {{"a", "a.1", "a.1"}, 3},       // restored after a loss
       {{"a", "b"}, 0},                // started empty after a loss
@@ -84,7 +84,7 @@ TEST(FleetVolumes, ARestoreDoesNotGuessBetweenHistories) {
 }
 
 TEST(FleetVolumes, RetentionSparesOtherHistoriesAndSurvivesAWrongClock) {
-  const auto expired = [](const Words& origins, absl::Time keep_from) {
+  const auto expired = [](const Strings& origins, absl::Time keep_from) {
     const Snapshots all = SnapshotsWithOrigins(origins);
     std::string numbers;
     for (const Snapshot& each : ExpiredSnapshots(all, all.back().label, keep_from)) {
@@ -92,14 +92,14 @@ TEST(FleetVolumes, RetentionSparesOtherHistoriesAndSurvivesAWrongClock) {
     }
     return numbers;
   };
-  EXPECT_EQ(expired(Words(9, "a"), absl::InfinitePast()), "");
-  EXPECT_EQ(expired(Words(9, "a"), absl::InfiniteFuture()), "12");
+  EXPECT_EQ(expired(Strings(9, "a"), absl::InfinitePast()), "");
+  EXPECT_EQ(expired(Strings(9, "a"), absl::InfiniteFuture()), "12");
   EXPECT_EQ(expired({"a", "a", "b", "b", "b"}, absl::InfiniteFuture()), "3");
 }
 
 TEST(FleetVolumes, RetentionCountsADumpAndItsFilesAsOneBackup) {
   Snapshots all;
-  for (const Snapshot& files : SnapshotsWithOrigins(Words(3, "a"))) {
+  for (const Snapshot& files : SnapshotsWithOrigins(Strings(3, "a"))) {
     all.emplace_back(files).kind = Snapshot::Kind::kDump;
     all.push_back(files);
   }
@@ -130,7 +130,7 @@ class FleetTrees : public testing::Test {
 
   void ChangeAtRandom(std::mt19937& random) const {
     const auto any = [&] {
-      return source_ / Words{"a", "b", "c", "a/x", "a/y", "b/x"}[random() % 6];
+      return source_ / Strings{"a", "b", "c", "a/x", "a/y", "b/x"}[random() % 6];
     };
     const fs::path path = any();
     std::error_code ignored;
@@ -183,7 +183,7 @@ TEST_F(FleetTrees, HardLinksMayBeRearrangedBetweenPasses) {
       fs::create_hard_link(file, name);
     }
   };
-  for (const std::string& before : Words{"000", "001", "010", "011", "012"}) {
+  for (const std::string& before : Strings{"000", "001", "010", "011", "012"}) {
     for (int i = 0; i < 27; ++i) {
       const std::string after = {"012"[i % 3], "012"[i / 3 % 3], "012"[i / 9]};
       const fs::path folder = source_ / (before + after);

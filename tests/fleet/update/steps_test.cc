@@ -278,7 +278,7 @@ TEST(StepsTest, RetriesADownloadUntilTheTimeout) {
 }
 
 TEST(VersionTest, Order) {
-  const Words ascending = {
+  const Strings ascending = {
       "0.9", "1", "1.2", "1.10-rc1", "1.10-rc2", "1.10", "1.10.1", "2", "99999999999999999999999"};
   for (size_t i = 0; i < ascending.size(); ++i) {
     for (size_t j = 0; j < ascending.size(); ++j) {

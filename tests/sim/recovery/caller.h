@@ -17,7 +17,7 @@ namespace stele::sim {
 // For one fiber of `host`.
 class Caller {
  public:
-  struct Surroundings {
+  struct Dependencies {
     Site* site;
     std::shared_ptr<Scheduler> scheduler;
     SimHost* host;
@@ -27,7 +27,7 @@ class Caller {
 
   class Pending final : public server::ClientStream::Events {
    public:
-    explicit Pending(Caller* caller) : caller_(*caller), end_(caller->around_.host) {}
+    explicit Pending(Caller* caller) : caller_(*caller), end_(caller->deps_.host) {}
 
     // Blocks until the call has ended.
     absl::Status Await(google::protobuf::Message* response = nullptr);
@@ -44,7 +44,7 @@ class Caller {
     int order_ = 0;  // among the ends of this client's calls
   };
 
-  explicit Caller(Surroundings around) : around_(std::move(around)) {}
+  explicit Caller(Dependencies deps) : deps_(std::move(deps)) {}
 
   // Each call must be awaited. `timeout` 0 draws one, which is mostly under a second.
   std::shared_ptr<Pending> Begin(const std::string& path, const google::protobuf::Message& request,
@@ -60,7 +60,7 @@ class Caller {
  private:
   void Connect();
 
-  const Surroundings around_;
+  const Dependencies deps_;
   std::shared_ptr<Wire> wire_;
   std::vector<std::shared_ptr<Wire>> wires_;  // by machine
   int connections_ = 0;

@@ -18,19 +18,19 @@ server::Options ParseOptions(const std::vector<std::string>& arguments) {
 
 }  // namespace
 
-Daemon::Daemon(const std::vector<std::string>& arguments, Surroundings around)
-    : around_(std::move(around)),
+Daemon::Daemon(const std::vector<std::string>& arguments, Dependencies deps)
+    : deps_(std::move(deps)),
       options_(ParseOptions(arguments)),
-      scheduler_(std::make_shared<Scheduler>(around_.queue,
+      scheduler_(std::make_shared<Scheduler>(deps_.queue,
                                              [this](std::string_view line) {
-                                               if (is_alive()) around_.log(line);
+                                               if (is_alive()) deps_.log(line);
                                              })),
-      host_(scheduler_.get(), around_.seed, [this] { End(/*starts_over=*/false); }),
+      host_(scheduler_.get(), deps_.seed, [this] { End(/*starts_over=*/false); }),
       common_{.options = options_,
               .host = host_,
               .memory_budget = server::PlanMemory(server::kCacheBytesMin, 0, std::nullopt),
-              .apply_rule = around_.program.apply_rule},
-      network_(around_.switchboard, {around_.machine, scheduler_}, &host_) {
+              .apply_rule = deps_.program.apply_rule},
+      network_(deps_.switchboard, {deps_.machine, scheduler_}, &host_) {
   lifecycle_.set_on_removed([this] { AskToStop(); });
   lifecycle_.set_start_over([this] { End(/*starts_over=*/true); });
   host_.StartWorker("main", [this] { Main(); });
@@ -38,7 +38,7 @@ Daemon::Daemon(const std::vector<std::string>& arguments, Surroundings around)
 
 Daemon::~Daemon() {
   host_.UnwindThreads();
-  around_.switchboard->Hangup(scheduler_.get(), halted_silently_);
+  deps_.switchboard->Hangup(scheduler_.get(), halted_silently_);
   network_.loop().Stop();
   scheduler_->DropTasks();
   if (!has_parts_) return;
@@ -59,34 +59,34 @@ void Daemon::Halt(bool silently) {
 }
 
 void Daemon::End(bool starts_over) {
-  if (is_alive()) around_.ended(starts_over);
+  if (is_alive()) deps_.ended(starts_over);
   throw ProcessEnd{};
 }
 
 absl::Status Daemon::Start() {
   const auto give_up = [this] { return stop_asked_; };
-  auto data_dir = server::DataDir::Open(around_.disk->files(), options_.data_dir);
+  auto data_dir = server::DataDir::Open(deps_.disk->files(), options_.data_dir);
   if (!data_dir.ok()) return data_dir.status();
   data_dir_ = *std::move(data_dir);
   const auto open_port = [this](const server::MethodRows* methods) {
     const std::string& url = options_.initial_advertise_peer_urls.front();
-    around_.switchboard->Listen(url, {around_.machine, scheduler_, methods});
-    return std::shared_ptr<void>(nullptr, [this, url](void*) { around_.switchboard->Close(url); });
+    deps_.switchboard->Listen(url, {deps_.machine, scheduler_, methods});
+    return std::shared_ptr<void>(nullptr, [this, url](void*) { deps_.switchboard->Close(url); });
   };
-  member_ = std::make_unique<server::ClusterMember>(server::ClusterMember::Surroundings{
-      &common_, around_.disk, &network_, data_dir_.get(), &lifecycle_, open_port});
+  member_ = std::make_unique<server::ClusterMember>(server::ClusterMember::Dependencies{
+      &common_, deps_.disk, &network_, data_dir_.get(), &lifecycle_, open_port});
   if (absl::Status status = member_->Recover(give_up); !status.ok()) return status;
   has_parts_ = true;
   backup_ = std::make_unique<server::Backup>(
-      &common_, around_.disk, member_.get(), nullptr,
-      [this](const auto&...) { return around_.program.open_archive(&host_); });
-  if (around_.program.open_source) {
-    source_ = around_.program.open_source(scheduler_, &host_);
+      &common_, deps_.disk, member_.get(), nullptr,
+      [this](const auto&...) { return deps_.program.open_archive(&host_); });
+  if (deps_.program.open_source) {
+    source_ = deps_.program.open_source(scheduler_, &host_);
     follower_ = server::AttachFollower(common_, member_.get(), source_.get());
   }
-  if (around_.program.open_client_port) client_methods_ = around_.program.open_client_port(this);
-  around_.switchboard->Listen(options_.initial_advertise_peer_urls.front(),
-                              {around_.machine, scheduler_, member_->peers().methods()});
+  if (deps_.program.open_client_port) client_methods_ = deps_.program.open_client_port(this);
+  deps_.switchboard->Listen(options_.initial_advertise_peer_urls.front(),
+                            {deps_.machine, scheduler_, member_->peers().methods()});
   absl::Status status = member_->Join(give_up);
   return status.ok() ? member_->AwaitReady(give_up) : status;
 }
@@ -94,18 +94,18 @@ absl::Status Daemon::Start() {
 void Daemon::Main() {
   const absl::Status status = Start();
   is_ready_ = status.ok();
-  if (is_ready_ && around_.program.background) {
-    host_.StartWorker("background", [this] { around_.program.background(this); });
+  if (is_ready_ && deps_.program.background) {
+    host_.StartWorker("background", [this] { deps_.program.background(this); });
   }
   const bool serves = is_ready_ && client_methods_ != nullptr;
-  const std::string url = ClientUrlOf(around_.machine);
+  const std::string url = ClientUrlOf(deps_.machine);
   if (serves) {
-    around_.switchboard->Listen(url, {around_.machine, scheduler_, client_methods_.get()});
+    deps_.switchboard->Listen(url, {deps_.machine, scheduler_, client_methods_.get()});
   }
   while (is_ready_ && !stop_asked_) host_.Wait(absl::Hours(1));
   const auto close_client_port = [&] {
     is_ready_ = false;
-    if (serves) around_.switchboard->Close(url);
+    if (serves) deps_.switchboard->Close(url);
   };
   if (lifecycle_.raft_runs()) member_->Stop(close_client_port, [] {});
   if (lifecycle_.removed()) {

@@ -35,7 +35,7 @@ struct Program {
 class Daemon {
  public:
   // The pointers outlive this object.
-  struct Surroundings {
+  struct Dependencies {
     EventQueue* queue;
     Switchboard* switchboard;
     server::Disk* disk;
@@ -47,7 +47,7 @@ class Daemon {
     Program program;
   };
 
-  Daemon(const std::vector<std::string>& arguments, Surroundings around);
+  Daemon(const std::vector<std::string>& arguments, Dependencies deps);
   // REQUIRES: Halt was called, and the disk takes no more changes.
   ~Daemon();
   Daemon(const Daemon&) = delete;
@@ -74,7 +74,7 @@ class Daemon {
   absl::Status Start();
   void End(bool starts_over);
 
-  const Surroundings around_;
+  const Dependencies deps_;
   const server::Options options_;
   const std::shared_ptr<Scheduler> scheduler_;
   SimHost host_;

@@ -120,7 +120,7 @@ class FeatureHistory {
       };
       Machine& clone = *clones_.emplace_back(
           std::make_unique<Machine>(machine->number(), machine->flags(),
-                                    Machine::Surroundings{&site_.queue(), &clone_network_,
+                                    Machine::Dependencies{&site_.queue(), &clone_network_,
                                                           &site_.images(), random_.Next(), trace}));
       clone.ReplaceDisk(*machine->CopyDisk());
       clone.flags().force_new_cluster = is_forced;

@@ -20,10 +20,10 @@ std::vector<std::string> MemberFlags::Arguments() const {
   return arguments;
 }
 
-Machine::Machine(int number, MemberFlags flags, Surroundings around)
+Machine::Machine(int number, MemberFlags flags, Dependencies deps)
     : number_(number),
-      around_(std::move(around)),
-      random_(around_.seed, "machine", static_cast<std::uint64_t>(number)),
+      deps_(std::move(deps)),
+      random_(deps_.seed, "machine", static_cast<std::uint64_t>(number)),
       flags_(std::move(flags)) {
   ReplaceDisk(SimFileSystem(0));
 }
@@ -32,12 +32,12 @@ void Machine::Start() {
   CancelStart();
   if (daemon_ != nullptr) return;
   arguments_ = flags_.Arguments();
-  around_.trace(flags_.name, "steled " + absl::StrJoin(arguments_, " "));
+  deps_.trace(flags_.name, "steled " + absl::StrJoin(arguments_, " "));
   Launch();
 }
 
 void Machine::StartAfter(Micros delay) {
-  around_.queue->After(delay, [this, plan = ++start_plan_] {
+  deps_.queue->After(delay, [this, plan = ++start_plan_] {
     if (plan == start_plan_) Start();
   });
 }
@@ -46,12 +46,12 @@ void Machine::Launch() {
   ++launches_;
   log_.clear();
   const auto log = [this](std::string_view line) {
-    around_.trace(flags_.name, line);
+    deps_.trace(flags_.name, line);
     log_.emplace_back(line);
   };
   const auto ended = [this](bool starts_over) { OnEnded(false, starts_over ? 0 : kNever); };
   daemon_ = std::make_unique<Daemon>(
-      arguments_, Daemon::Surroundings{around_.queue, around_.switchboard, disk_.get(), number_,
+      arguments_, Daemon::Dependencies{deps_.queue, deps_.switchboard, disk_.get(), number_,
                                        random_.Next(), log, ended, program_});
 }
 
@@ -59,7 +59,7 @@ void Machine::Launch() {
 void Machine::OnEnded(bool cut_power, Micros restart_after) {
   daemon_->Halt(cut_power);
   is_frozen_ = true;
-  around_.queue->After(0, [this, cut_power, restart_after, launch = launches_] {
+  deps_.queue->After(0, [this, cut_power, restart_after, launch = launches_] {
     if (launch != launches_ || daemon_ == nullptr) return;
     Kill(cut_power);
     if (restart_after == 0) return Launch();  // in place, with the same arguments
@@ -69,7 +69,7 @@ void Machine::OnEnded(bool cut_power, Micros restart_after) {
 
 void Machine::Kill(bool cut_power) {
   if (daemon_ != nullptr) {
-    around_.trace(flags_.name, cut_power ? "loses power" : "the process is gone");
+    deps_.trace(flags_.name, cut_power ? "loses power" : "the process is gone");
     daemon_->Halt(cut_power);
     is_frozen_ = true;
     daemon_.reset();
@@ -100,7 +100,7 @@ void Machine::ReplaceDisk(const SimFileSystem& copy) {
   files_->Reseed(random_.Next());
   if (has_atomic_renames_) files_->MakeRenamesAtomic();
   files_->SetFaultHook([this](const FileOperation&) { return OnOperation(); });
-  disk_ = std::make_unique<ImageDisk>(files_.get(), around_.images);
+  disk_ = std::make_unique<ImageDisk>(files_.get(), deps_.images);
 }
 
 }  // namespace stele::sim

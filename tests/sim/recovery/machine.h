@@ -31,7 +31,7 @@ struct MemberFlags {
 class Machine {
  public:
   // The pointers outlive this object.
-  struct Surroundings {
+  struct Dependencies {
     EventQueue* queue;
     Switchboard* switchboard;
     StoreImages* images;
@@ -39,7 +39,7 @@ class Machine {
     std::function<void(std::string_view who, std::string_view line)> trace;
   };
 
-  Machine(int number, MemberFlags flags, Surroundings around);
+  Machine(int number, MemberFlags flags, Dependencies deps);
   ~Machine() { Kill(/*cut_power=*/false); }
   Machine(const Machine&) = delete;
   Machine& operator=(const Machine&) = delete;
@@ -81,7 +81,7 @@ class Machine {
   DiskFault OnOperation();
 
   const int number_;
-  const Surroundings around_;
+  const Dependencies deps_;
   RandomStream random_;
   MemberFlags flags_;
   Program program_;

@@ -39,7 +39,7 @@ Site::Site(std::uint64_t seed, int machines, const std::vector<std::string>& mem
                             .peer_url = absl::StrCat("http://192.0.2.", number, ":2380"),
                             .others = member_flags};
     owned_.push_back(std::make_unique<Machine>(
-        number, flags, Machine::Surroundings{&queue_, &switchboard_, &images_, seed, trace}));
+        number, flags, Machine::Dependencies{&queue_, &switchboard_, &images_, seed, trace}));
     machines_.push_back(owned_.back().get());
   }
 }

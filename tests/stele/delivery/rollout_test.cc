@@ -154,7 +154,7 @@ class Replicas {
 TEST(RolloutStoreTest, TheRecordsOfRelease040) {
   const std::string replica =
       R"({"digest":"d","group":"g","health":"healthy","prefixes":["/c/"],"revision":7})";
-  fleet::Changes records = {
+  stele::Changes records = {
       .entries = {{"/stele/rollouts/n/state",
                    R"({"turn":{"replica":"r"},"rejections":[{"group":"g","reason":"why"}]})"},
                   {"/stele/rollouts/n/replicas/r", replica},

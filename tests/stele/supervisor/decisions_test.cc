@@ -92,7 +92,7 @@ TEST(DecisionsTest, AHolderWaitsForLeftoversUntilATimeOrASignal) {
 }
 
 TEST(DecisionsTest, TheGracePeriodIsInsideTheTtl) {
-  using fleet::fence::Deadline;
+  using stele::fence::Deadline;
   Started run({.role = Role::kLock});
   EXPECT_EQ(run.Step().deadline, (Deadline{7000, 9000}));
   run.facts.claim.state = ClaimState::kLost;

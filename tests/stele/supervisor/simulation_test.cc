@@ -13,7 +13,7 @@
 namespace stele::supervisor {
 namespace {
 
-using fleet::fence::Countdown;
+using stele::fence::Countdown;
 
 constexpr int64_t kTickMs = 100;
 constexpr int64_t kTtlMs = 3000;

@@ -1,4 +1,4 @@
-// The ports of an instance that visitors use. A health command runs inside the container, so it
+// The ports of an instance that receive traffic. A health command runs inside the container, so it
 // does not show that they can be reached. Pure.
 #pragma once
 

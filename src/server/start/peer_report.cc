@@ -1,4 +1,4 @@
-#include "src/server/start/peer_survey.h"
+#include "src/server/start/peer_report.h"
 
 #include <algorithm>
 #include <tuple>
@@ -38,7 +38,7 @@ auto RankAmongPods(const Options& options, const stelepb::MemberList& cluster, b
                     cluster.history().id());
 }
 
-bool IsSuccessor(const Surveyor& self, const stelepb::MemberList& other) {
+bool IsSuccessor(const AskingMember& self, const stelepb::MemberList& other) {
   const Options& options = self.options;
   if (options.replicas > 0) {
     return RankAmongPods(options, other, true, self.own) >
@@ -85,20 +85,21 @@ std::string DetailsOf(const Options& options, PeerAnswer answer, const std::stri
 
 }  // namespace
 
-void Survey::Add(Survey other) {
+void PeerReport::Add(PeerReport other) {
   if (other.answer == answer && answer <= PeerAnswer::kSilent) {
     details += (details.empty() ? "" : "; ") + other.details;
   }
   if (other.answer > answer) *this = std::move(other);
 }
 
-void Survey::AddFailure(const absl::Status& status) {
+void PeerReport::AddFailure(const absl::Status& status) {
   const bool is_empty = absl::EndsWith(status.message(), kMemberIsEmpty) ||
                         absl::EndsWith(status.message(), kHostIsEmpty);
   Add({is_empty ? PeerAnswer::kEmpty : PeerAnswer::kSilent, std::string(status.message())});
 }
 
-PeerAnswer Classify(const Surveyor& self, const stelepb::MemberList& other, bool other_has_leader) {
+PeerAnswer Classify(const AskingMember& self, const stelepb::MemberList& other,
+                    bool other_has_leader) {
   const bool is_own = other.cluster_id() == self.own.cluster_id();
   if (self.own.member_id() == 0) {
     return is_own ? PeerAnswer::kOwnCluster : ClassifyForFounder(self.options, other);
@@ -119,34 +120,34 @@ PeerAnswer Classify(const Surveyor& self, const stelepb::MemberList& other, bool
                                                       : PeerAnswer::kOtherCluster;
 }
 
-Survey SurveyPeers(const Surveyor& self, const std::vector<std::string>& urls,
-                   PeerNetwork* network) {
+PeerReport AskPeers(const AskingMember& self, const std::vector<std::string>& urls,
+                    PeerNetwork* network) {
   stelepb::MemberListQuestion question;
   question.set_serializable(true);
-  Survey survey;
+  PeerReport report;
   for (const std::string& url : urls) {
     const auto list = FetchMembers({url}, network, kLocalListTimeout, question);
     if (!list.ok()) {
-      survey.AddFailure(list.status());
+      report.AddFailure(list.status());
       continue;
     }
     // A cluster without a leader is slow to say so, so it is asked only if that matters.
     const bool has_leader = Classify(self, *list, true) == PeerAnswer::kSuccessor &&
                             FindLeader({url}, network).answer == PeerAnswer::kLeader;
     const PeerAnswer answer = Classify(self, *list, has_leader);
-    survey.Add({answer, DetailsOf(self.options, answer, url, *list), url, *list});
+    report.Add({answer, DetailsOf(self.options, answer, url, *list), url, *list});
   }
-  return survey;
+  return report;
 }
 
-Survey FindLeader(const std::vector<std::string>& urls, PeerNetwork* network) {
-  Survey survey;
+PeerReport FindLeader(const std::vector<std::string>& urls, PeerNetwork* network) {
+  PeerReport report;
   for (const std::string& url : urls) {
     const auto list = FetchMembers({url}, network, kLeaderListTimeout);
     if (list.ok()) return {PeerAnswer::kLeader, "", url, *list};
-    survey.AddFailure(list.status());
+    report.AddFailure(list.status());
   }
-  return survey;
+  return report;
 }
 
 }  // namespace stele::server

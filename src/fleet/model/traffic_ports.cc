@@ -1,4 +1,4 @@
-#include "src/fleet/model/visitor_ports.h"
+#include "src/fleet/model/traffic_ports.h"
 
 #include <algorithm>
 
@@ -36,8 +36,8 @@ bool ListensBeyondLoopback(const std::string& table) {
     const bool is_ipv4 = address.size() == 8 || address.starts_with("0000000000000000FFFF0000");
     return is_ipv4 ? address.ends_with("7F") : address == "00000000000000000000000001000000";
   };
-  return std::ranges::any_of(Words(absl::StrSplit(table, '\n')), [&](const std::string& line) {
-    const Words fields = absl::StrSplit(line, ' ', absl::SkipEmpty());
+  return std::ranges::any_of(Strings(absl::StrSplit(table, '\n')), [&](const std::string& line) {
+    const Strings fields = absl::StrSplit(line, ' ', absl::SkipEmpty());
     return fields.size() > 3 && fields[3] == "0A" &&
            !is_loopback(fields[1].substr(0, fields[1].find(':')));
   });

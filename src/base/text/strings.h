@@ -8,6 +8,6 @@
 namespace stele::text {
 
 using StringMap = std::map<std::string, std::string>;
-using Words = std::vector<std::string>;
+using Strings = std::vector<std::string>;
 
 }  // namespace stele::text

@@ -15,19 +15,19 @@ namespace stele::server {
 inline constexpr char kMemberIsEmpty[] = "this member has no data, and waits for a cluster";
 inline constexpr char kHostIsEmpty[] = "this host has no data, and waits for a token";
 
-struct Survey {
+struct PeerReport {
   PeerAnswer answer = PeerAnswer::kEmpty;
   std::string details = {};  // for the log
   // The URL and the member list of the host that gave `answer`.
   std::string url = {};
   stelepb::MemberList cluster = {};
 
-  void Add(Survey other);
+  void Add(PeerReport other);
   void AddFailure(const absl::Status& status);
 };
 
 // The member that asks.
-struct Surveyor {
+struct AskingMember {
   const Options& options;
   stelepb::MemberList own;  // what it would answer itself; without data, only the cluster's ID
   bool has_leader = false;
@@ -35,12 +35,13 @@ struct Surveyor {
 };
 
 // Returns what another host's member list means for the member that asked.
-PeerAnswer Classify(const Surveyor& self, const stelepb::MemberList& other, bool other_has_leader);
+PeerAnswer Classify(const AskingMember& self, const stelepb::MemberList& other,
+                    bool other_has_leader);
 
 // Both functions ask the hosts in turn, and block for a few seconds per URL at most. FindLeader
 // stops at the first cluster with a leader.
-Survey SurveyPeers(const Surveyor& self, const std::vector<std::string>& urls,
-                   PeerNetwork* network);
-Survey FindLeader(const std::vector<std::string>& urls, PeerNetwork* network);
+PeerReport AskPeers(const AskingMember& self, const std::vector<std::string>& urls,
+                    PeerNetwork* network);
+PeerReport FindLeader(const std::vector<std::string>& urls, PeerNetwork* network);
 
 }  // namespace stele::server

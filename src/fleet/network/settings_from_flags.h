@@ -8,7 +8,7 @@
 
 namespace stele::fleet::network {
 
-struct Wishes {
+struct SettingsFromFlags {
   bool is_off = false;
   std::optional<Mode> mode = {};
   std::optional<Subnet> range = {};
