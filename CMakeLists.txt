@@ -13,6 +13,7 @@ set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 set(CMAKE_ARCHIVE_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/lib)
 
 option(STELE_SLOW_CHECKS "Check invariants whose cost grows with the data" OFF)
+option(STELE_PLANTED_BUGS "Compile the bugs that tests turn on to prove their checks" OFF)
 option(STELE_FLEET "stele-agent, and the commands fleet and reboot-lock" ON)
 option(STELE_FUZZ "Only the fuzzers, for libFuzzer: the preset fuzz" OFF)
 option(STELE_PROGRAMS_ONLY "No tests, benchmarks or examples; the presets turn this off" ON)

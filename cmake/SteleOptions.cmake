@@ -8,6 +8,7 @@ target_compile_options(stele_options INTERFACE
   -Wall -Wextra $<$<BOOL:${STELE_WERROR}>:-Werror> -Wconversion -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual
   -fno-omit-frame-pointer -fstack-protector-strong)
 target_compile_definitions(stele_options INTERFACE _GLIBCXX_ASSERTIONS
+  $<$<BOOL:${STELE_PLANTED_BUGS}>:STELE_PLANTED_BUGS>
   $<$<BOOL:${STELE_SLOW_CHECKS}>:STELE_SLOW_CHECKS>)
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")

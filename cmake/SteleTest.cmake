@@ -126,17 +126,21 @@ function(stele_add_test name)
 endfunction()
 
 # stele_test(NAME SOURCES file... LIBS target... [TIMEOUT seconds] [LABELS label...] [OPTIMIZED]
-#            [LONG_CASES pattern...] [EXCLUDED_CASES pattern...] [WAITS]
+#            [LONG_CASES pattern...] [EXCLUDED_CASES pattern...] [PLANTING_CASES pattern...] [WAITS]
 #            [WHOLE [SCHEDULE option...]])
 # Builds a GoogleTest program and registers every case with ctest, each with a time limit. Cases
 # that match LONG_CASES run only in ./dev test --long, and the caller registers EXCLUDED_CASES
 # itself. WHOLE instead registers the program as one test, for suites whose cases share expensive
 # set-up; SCHEDULE then takes the options of stele_add_test.
+# PLANTING_CASES turn a planted bug on, so they need STELE_PLANTED_BUGS.
 # Each case takes two slots, or one if WAITS says that the cases mostly wait.
 # Test code is compiled without optimisation, unless OPTIMIZED says that it computes a lot itself.
 function(stele_test name)
   cmake_parse_arguments(ARG "WHOLE;OPTIMIZED;WAITS" "TIMEOUT"
-                        "SOURCES;LIBS;LABELS;LONG_CASES;EXCLUDED_CASES;SCHEDULE" ${ARGN})
+                        "SOURCES;LIBS;LABELS;LONG_CASES;EXCLUDED_CASES;PLANTING_CASES;SCHEDULE" ${ARGN})
+  if(NOT STELE_PLANTED_BUGS)
+    list(APPEND ARG_EXCLUDED_CASES ${ARG_PLANTING_CASES})
+  endif()
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 60)
   endif()

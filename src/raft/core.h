@@ -88,7 +88,7 @@ class Core {
   void ReadConfigsFromLog();
   bool HasCommittedInTerm() const { return log_.commit_index() >= term_start_index_; }
   HardState hard_state() const { return {term_, vote_, log_.commit_index()}; }
-  bool Has(Mutation mutation) const { return config_.mutation == mutation; }
+  bool Has(Mutation mutation) const { return Planted(config_.mutation, mutation); }
   SoftState soft_state() const { return {leader_, role_}; }
   void Flush();
   void FlushForwarded();

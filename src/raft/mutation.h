@@ -63,4 +63,15 @@ enum class Mutation : std::uint8_t {
   kFlushBeforeSync,     // the store flushes entries that the WAL has not synced
 };
 
+// False in the build that is packaged, from which the compiler then removes all planted bugs.
+#ifdef STELE_PLANTED_BUGS
+inline constexpr bool kCanPlantBugs = true;
+#else
+inline constexpr bool kCanPlantBugs = false;
+#endif
+
+constexpr bool Planted(Mutation chosen, Mutation mutation) {
+  return kCanPlantBugs && chosen == mutation;
+}
+
 }  // namespace stele::raft

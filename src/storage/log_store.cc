@@ -32,7 +32,8 @@ struct LogStore::State {
   // The hard state as it goes to disk.
   HardState HardStateToWrite() const {
     HardState hard_state = contents.summary().hard_state;
-    if (options.mutation == raft::Mutation::kVoteForgotten) hard_state.vote = raft::kNoNode;
+    if (raft::Planted(options.mutation, raft::Mutation::kVoteForgotten))
+      hard_state.vote = raft::kNoNode;
     return hard_state;
   }
 
@@ -130,7 +131,7 @@ absl::Status LogStore::Append(const std::optional<HardState>& hard_state,
 absl::Status LogStore::Sync() {
   State& s = *state_;
   if (!s.error.ok()) return s.error;
-  if (s.drop_pending && s.options.mutation == raft::Mutation::kDropBeforeDurable) {
+  if (s.drop_pending && raft::Planted(s.options.mutation, raft::Mutation::kDropBeforeDurable)) {
     if (absl::Status dropped = s.Note(s.DropReleasedSegments()); !dropped.ok()) return dropped;
   }
   if (absl::Status written = s.Note(s.WritePending()); !written.ok()) return written;
@@ -167,7 +168,7 @@ absl::Status LogStore::InstallSnapshot(const SnapshotMeta& snapshot) {
   State& s = *state_;
   if (!s.error.ok()) return s.error;
   wal::Install install = s.contents.PlanInstall(snapshot);
-  if (s.options.mutation == raft::Mutation::kInstallKeepsSuffix) {
+  if (raft::Planted(s.options.mutation, raft::Mutation::kInstallKeepsSuffix)) {
     install.keeps_suffix = snapshot.last.index <= s.contents.last_index();
   }
   STELE_CHECK(s.contents.Apply(install));

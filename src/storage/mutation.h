@@ -4,6 +4,8 @@
 
 #include <cstdint>
 
+#include "src/raft/mutation.h"
+
 namespace stele::storage {
 
 enum class Mutation : std::uint8_t {
@@ -28,6 +30,8 @@ enum class Mutation : std::uint8_t {
 // comparison of one byte.
 inline Mutation planted_mutation = Mutation::kNone;
 
-inline bool Planted(Mutation mutation) { return planted_mutation == mutation; }
+inline bool Planted(Mutation mutation) {
+  return raft::kCanPlantBugs && planted_mutation == mutation;
+}
 
 }  // namespace stele::storage

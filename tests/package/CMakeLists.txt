@@ -22,3 +22,8 @@ stele_add_test(stele_kubelet_test TIMEOUT 2400 LONG WEIGHT 4
 stele_add_test(stele_chart_values_test TIMEOUT 300 LONG
   COMMAND ${python} ${here}/chart_values_test.py ${CMAKE_SOURCE_DIR}/build/long/helm/bin/helm)
 stele_add_test(stele_without_fleet_test TIMEOUT 1800 LONG WEIGHT 4 COMMAND ${here}/without_fleet_test.sh)
+
+if(NOT STELE_PLANTED_BUGS)
+  stele_add_test(stele_no_planted_bugs_test TIMEOUT 60
+    COMMAND sh -c "nm $<TARGET_FILE:steled> $<TARGET_FILE:stele> >symbols && ! grep planted_mutation symbols")
+endif()

@@ -41,6 +41,7 @@ stele_unity_group(maintenance/scrub_test.cc)
 stele_test(stele_joining_test
   SOURCES enrolment/pki_test.cc start/start_plan_test.cc follow/switch_rules_test.cc
           follow/source_rules_test.cc membership/spares_test.cc
-  LIBS stele_enrolment stele_follow stele_membership)
+  LIBS stele_enrolment stele_follow stele_membership
+  PLANTING_CASES *.TheRulesCatchPlantedBugs)
 add_subdirectory(auth)
 add_subdirectory(watch)

@@ -44,6 +44,7 @@ target_link_libraries(stele_sim PRIVATE stele_sim_world CLI11::CLI11)
 stele_test(stele_sim_test OPTIMIZED
   SOURCES conf_ledger_test.cc follower_loop_test.cc world_test.cc
   LIBS stele_sim_world
+  PLANTING_CASES ShrinkTest.LeavesWhatMatters
   LABELS sim
   TIMEOUT 180)
 
@@ -51,7 +52,8 @@ stele_test(stele_sim_test OPTIMIZED
 #               [SHORT_ARGS argument...]): a run on two threads, unless WEIGHT says otherwise.
 # Some demand a speed, so builds with sanitizers or slow checks leave all of them out.
 function(stele_sim_run name)
-  if(NOT STELE_SANITIZE AND NOT STELE_SLOW_CHECKS)
+  if(NOT STELE_SANITIZE AND NOT STELE_SLOW_CHECKS AND
+     (STELE_PLANTED_BUGS OR NOT name MATCHES planted))
     stele_add_test(${name} LABELS sim WEIGHT 4 COMMAND ${ARGN})
   endif()
 endfunction()

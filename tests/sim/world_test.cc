@@ -165,7 +165,7 @@ TEST(RegressTest, SchedulesFindTheirBugs) {
     std::optional<RunOptions> options = ScheduleFromText(text.str(), &error);
     ASSERT_TRUE(options.has_value()) << error;
     ++count;
-    if (options->bug.name != PlantedBug::kNone.name) {
+    if (raft::kCanPlantBugs && options->bug.name != PlantedBug::kNone.name) {
       EXPECT_NE(RunSeed(*options).violation, "");
     }
     options->bug = PlantedBug::kNone;

@@ -500,7 +500,7 @@ void RaftLoop::PublishFacts() {
   facts_.commit_index.store(log.commit_index().value, std::memory_order_relaxed);
   facts_.last_index.store(log.last_index().value, std::memory_order_relaxed);
   meters_.unsynced_bytes.store(log.unsynced_bytes(), std::memory_order_relaxed);
-  const bool hurries = options_.mutation == raft::Mutation::kFlushBeforeSync;
+  const bool hurries = raft::Planted(options_.mutation, raft::Mutation::kFlushBeforeSync);
   fence_->OnSynced(
       std::min(log.commit_index(), hurries ? log.last_index() : log.durable_index()).value);
 }

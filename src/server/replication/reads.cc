@@ -117,7 +117,7 @@ void Reads::OnReadState(const raft::ReadState& state) {
 
 void Reads::AwaitApplied(raft::Index read_index, std::vector<Read> reads) {
   if (reads.empty()) return;
-  const bool hurries = options_.mutation == raft::Mutation::kReadBeforeApplied;
+  const bool hurries = raft::Planted(options_.mutation, raft::Mutation::kReadBeforeApplied);
   if (read_index <= applied_index_ || hurries) {
     MakeReady(std::move(reads));
   } else {

@@ -3,6 +3,8 @@
 
 #include <cstdint>
 
+#include "src/raft/mutation.h"
+
 namespace stele::server {
 
 enum class Mutation : std::uint8_t {
@@ -50,7 +52,9 @@ enum class Mutation : std::uint8_t {
 
 inline Mutation planted_mutation = Mutation::kNone;
 
-inline bool Planted(Mutation mutation) { return planted_mutation == mutation; }
+inline bool Planted(Mutation mutation) {
+  return raft::kCanPlantBugs && planted_mutation == mutation;
+}
 
 inline bool PlantedIgnoringOfHistories() {
   return Planted(Mutation::kRepairErases) || Planted(Mutation::kSnapshotErases);

@@ -80,9 +80,9 @@ std::string Wal::PathOf(std::uint32_t sequence) const {
 }
 
 absl::Status Wal::SyncFile(SegmentWriter* segment) {
-  if (options_.mutation == raft::Mutation::kSyncSkipped) return absl::OkStatus();
+  if (raft::Planted(options_.mutation, raft::Mutation::kSyncSkipped)) return absl::OkStatus();
   absl::Status synced = segment->Sync();
-  if (options_.mutation == raft::Mutation::kSyncErrorIgnored) return absl::OkStatus();
+  if (raft::Planted(options_.mutation, raft::Mutation::kSyncErrorIgnored)) return absl::OkStatus();
   return synced;
 }
 
@@ -158,7 +158,7 @@ absl::Status Wal::Roll(std::uint64_t room, const LogSummary& summary) {
   absl::StatusOr<std::unique_ptr<SegmentWriter>> next =
       StartSegment(PathOf(sequence), sequence, spare, active_->position(), room, summary);
   if (!next.ok()) return next.status();
-  if (options_.mutation != raft::Mutation::kDirSyncSkipped) {
+  if (!raft::Planted(options_.mutation, raft::Mutation::kDirSyncSkipped)) {
     if (absl::Status synced = fs_->SyncDir(dir_); !synced.ok()) return synced;
   }
   // Only now may the old segment claim that there is another one.
@@ -275,7 +275,7 @@ absl::StatusOr<Wal::Opened> Wal::Open(FileSystem* fs, const std::string& dir,
   }
   std::sort(sequences.begin(), sequences.end());
 
-  const bool hides = options.mutation == raft::Mutation::kReadErrorIsEmpty;
+  const bool hides = raft::Planted(options.mutation, raft::Mutation::kReadErrorIsEmpty);
   absl::StatusOr<RecoveredLog> recovered = RecoverLog(
       dir, sequences, options.expected_identity,
       [&](std::uint32_t sequence) -> absl::StatusOr<SegmentBytes> {

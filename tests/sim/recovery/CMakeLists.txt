@@ -50,8 +50,10 @@ if(NOT STELE_SANITIZE STREQUAL "thread")
                  COMMAND stele_sim_recovery --follow --seed=342 TIMEOUT 600)
   stele_add_test(stele_sim_recovery.power_cut_seeds LABELS sim WEIGHT 2
                  COMMAND stele_sim_recovery --power-cuts --seeds=40 TIMEOUT 600)
-  stele_add_test(stele_sim_recovery.early_boot_record_seeds LABELS sim WEIGHT 2
-                 COMMAND stele_sim_recovery --early-boot-records --seeds=60 TIMEOUT 600)
+  if(STELE_PLANTED_BUGS)
+    stele_add_test(stele_sim_recovery.early_boot_record_seeds LABELS sim WEIGHT 2
+                   COMMAND stele_sim_recovery --early-boot-records --seeds=60 TIMEOUT 600)
+  endif()
   stele_add_test(stele_sim_recovery.pod_seeds LABELS sim WEIGHT 2
                  COMMAND stele_sim_recovery --pods --seeds=20 TIMEOUT 600)
   stele_add_test(stele_sim_recovery.call_seeds LABELS sim WEIGHT 2

@@ -1,5 +1,6 @@
 # Tests of the file systems, the write-ahead log and the log store.
 stele_test(stele_wal_test
+  PLANTING_CASES *.TheUnsafeOptionsBreakWhatTheySay
   SOURCES
     damage_test.cc
     file_system_contract_test.cc

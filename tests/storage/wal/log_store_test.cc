@@ -474,6 +474,7 @@ TEST_F(LogStoreTest, AReadErrorIsNotTakenForAnEmptySegment) {
   });
   EXPECT_THAT(Reopen().message(), HasSubstr("input/output error"));
 
+  if (!raft::kCanPlantBugs) return;
   // A log that is only unreadable now would be given up as damaged.
   options_.mutation = raft::Mutation::kReadErrorIsEmpty;
   const absl::Status misled = Reopen();
