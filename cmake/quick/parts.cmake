@@ -19,7 +19,8 @@ stele_split(stele_api cold alarm.cc auth.cc auth_roles.cc client_methods.cc clus
 stele_split(stele_etcd_data cold etcd_members.cc)
 stele_split(stele_node cold backup.cc client_services.cc cluster_join.cc pod_watch.cc
   conflict_watch.cc etcd_import.cc following.cc join_port.cc latency_monitor.cc leadership.cc
-  listeners.cc maintenance.cc node.cc replacer.cc security.cc service_monitor.cc)
+  listeners.cc maintenance.cc node.cc replacer.cc security.cc service_monitor.cc
+  start_phases.cc)
 stele_split(stele_peer cold admission.cc admission_desk.cc etcd_probe.cc former_transport.cc
   history_conflict.cc import_service.cc local_address.cc snapshot_files.cc snapshot_receiver.cc
   snapshot_sender.cc)

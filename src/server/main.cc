@@ -12,6 +12,7 @@
 #include <ctime>
 #include <initializer_list>
 #include <memory>
+#include <optional>
 #include <semaphore>
 #include <string>
 #include <thread>
@@ -19,22 +20,16 @@
 
 #include "absl/time/clock.h"
 #include "spdlog/spdlog.h"
-#include "src/server/enrolment/first_start.h"
-#include "src/server/enrolment/secure_start.h"
 #include "src/server/flags/command_line.h"
-#include "src/server/flags/srv_discovery.h"
 #include "src/server/front/grpc_headers.h"
-#include "src/server/node/etcd_import.h"
 #include "src/server/node/node.h"
-#include "src/server/recovery/etcd_origin.h"
+#include "src/server/node/start_phases.h"
 #include "src/server/recovery/import_check.h"
 #include "src/server/runtime/logging.h"
 #include "src/server/runtime/open_files.h"
 #include "src/server/runtime/service_notify.h"
 #include "src/server/runtime/service_report.h"
 #include "src/server/runtime/system_host.h"
-#include "src/storage/member/data_dir.h"
-#include "src/storage/member/listed_urls.h"
 
 // Read by jemalloc before main(). What a burst of work took goes back to the system a second later,
 // even if nothing happens any more: without a thread of its own, jemalloc gives back only while it
@@ -150,8 +145,6 @@ absl::Status BeginLog(const stele::server::CommandLine& command_line) {
   return absl::OkStatus();
 }
 
-constexpr absl::Duration kDiscoveryTimeout = absl::Minutes(1);
-constexpr absl::Duration kOwnNamePatience = absl::Seconds(30);  // as in etcd
 constexpr absl::Duration kStopPatience = absl::Seconds(20);
 
 // Ends the process by the signal itself, as its parent expects.
@@ -161,68 +154,6 @@ constexpr absl::Duration kStopPatience = absl::Seconds(20);
   std::raise(signal_number);
   pthread_sigmask(SIG_UNBLOCK, &signals, nullptr);
   std::_Exit(0);  // as process 1, which ignores it: a container that was stopped has not failed
-}
-
-// The names of a new member may appear some time after it has started, as those of a pod do.
-void ResolveOwnPeerUrls(stele::server::Options* options) {
-  std::vector<std::string>& urls = options->initial_advertise_peer_urls;
-  const bool is_new = !stele::server::DataDir::IsBootstrapped(options->data_dir);
-  const stele::server::BootTimeClock clock;
-  const absl::Duration until = clock.Now() + kOwnNamePatience;
-  for (bool has_told = false; is_new && clock.Now() < until; has_told = true) {
-    const std::string url =
-        stele::server::UnresolvedUrl(options->initial_members, options->name, urls);
-    if (url.empty()) break;
-    if (!has_told) spdlog::warn("waiting for the host name in {} to resolve", url);
-    if (StopAsked()) DieOf(PendingStopSignal());
-    absl::SleepFor(absl::Milliseconds(500));
-  }
-  urls = stele::server::AsListed(options->initial_members, options->name, urls);
-}
-
-// If the data directory is etcd's, imports its data.
-absl::Status TakeOverFromEtcd(stele::server::Options* options) {
-  stele::storage::PosixFileSystem fs;
-  auto origin = stele::server::FindEtcdOrigin(&fs, options);
-  if (!origin.ok()) return origin.status();
-  if (*origin != nullptr) {
-    const stele::server::BootTimeClock clock;
-    stele::server::StartReport report(&clock, stele::server::NotifyServiceManager);
-    absl::Status status = stele::server::ImportEtcdData(*options, (*origin)->paths, [&report] {
-      report.Turn("importing etcd's data", true);
-      return StopAsked();
-    });
-    if (!status.ok()) return status;
-    origin->reset();
-  }
-  // The next steps of the start look for the member's data.
-  if (!stele::server::DataDir::IsSwitching(&fs, options->data_dir)) return absl::OkStatus();
-  return stele::server::DataDir::Open(&fs, options->data_dir).status();
-}
-
-struct Configuration {
-  stele::server::Options options;
-  std::unique_ptr<stele::server::MemberPki> pki;  // null unless the member manages its certificates
-};
-
-// Completes the flags with the paths, addresses and certificates that follow from the disk and from
-// DNS. None of this tells the member whether to found or to join.
-absl::StatusOr<Configuration> Configure(stele::server::Options options, stele::server::Host* host) {
-  absl::Status status = TakeOverFromEtcd(&options);
-  if (status.ok()) status = stele::server::CheckIsNotLeftFromFirstStart(options);
-  if (status.ok()) status = stele::server::DiscoverMembers(&options, kDiscoveryTimeout, StopAsked);
-  if (!status.ok()) return status;
-  ResolveOwnPeerUrls(&options);
-  const stele::server::BootTimeClock clock;
-  stele::server::StartReport report(&clock, stele::server::NotifyServiceManager);
-  const auto give_up = [&report] {
-    report.Turn("looking for the cluster", false);
-    return StopAsked();
-  };
-  auto pki = stele::server::StartSecurely(
-      &options, {stele::server::CheckAddresses, give_up, stele::server::NoHttpRoutes(), host});
-  if (!pki.ok()) return pki.status();
-  return Configuration{std::move(options), *std::move(pki)};
 }
 
 int ReportImport(const stele::server::CommandLine& command_line) {
@@ -304,6 +235,34 @@ int EndRemoved(stele::server::Node& node, const stele::server::Options& options,
   return ReportRemoval(node, options);
 }
 
+struct Daemon {
+  stele::server::Configuration configuration;
+  std::optional<stele::server::Node> node;  // exists from the phase `open` on
+};
+
+absl::Status Start(const stele::server::Options& flags, Replacement* replacement, Daemon* daemon) {
+  static stele::server::SystemHost host;
+  stele::storage::PosixFileSystem files;
+  const stele::server::BootTimeClock clock;
+  stele::server::StartReport report(&clock, stele::server::NotifyServiceManager);
+  const auto is_stop_asked = [&report](std::string_view activity, bool advances) {
+    report.Turn(activity, advances);
+    return StopAsked();
+  };
+  const auto make_member = [&](stele::server::Configuration configuration,
+                               const std::function<bool()>& give_up) {
+    daemon->configuration = std::move(configuration);
+    stele::server::Node& node = daemon->node.emplace(&daemon->configuration.options, &host,
+                                                     daemon->configuration.pki.get());
+    node.lifecycle().set_on_removed([] { kill(getpid(), SIGTERM); });
+    node.lifecycle().set_start_over([replacement] { replacement->Ask(); });
+    return node.MakeMember(give_up);
+  };
+  return stele::server::StartMember(flags, {&host, &files, is_stop_asked, make_member,
+                                            [daemon] { return daemon->node->ServePeers(); },
+                                            [daemon] { return daemon->node->ServeClients(); }});
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -327,36 +286,22 @@ int main(int argc, char** argv) {
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);  // inherited by every thread; main waits for them
 
   if (absl::Status status = BeginLog(*command_line); !status.ok()) return RefuseOptions(status);
-  static stele::server::SystemHost host;
-  // Only now that signals wait: an import and the resolver may take their time.
-  const absl::StatusOr<Configuration> configured = Configure(command_line->options, &host);
-  if (absl::IsCancelled(configured.status())) DieOf(PendingStopSignal());
-  if (!configured.ok()) return FailToStart(Describe(command_line->options, configured.status()));
-  const stele::server::Options& options = configured->options;
-  stele::server::Node node(&options, &host, configured->pki.get());
-  node.lifecycle().set_on_removed([] { kill(getpid(), SIGTERM); });
   static Replacement replacement(argv);
-  node.lifecycle().set_start_over([] { replacement.Ask(); });
-  const stele::server::BootTimeClock clock;
-  stele::server::StartReport start_report(&clock, stele::server::NotifyServiceManager);
-  const bool searches = (options.replicas > 0 || options.manages_certificates) &&
-                        !stele::server::DataDir::IsBootstrapped(options.data_dir);
-  const auto stop_start = [&start_report, searches] {
-    start_report.Turn(searches ? "looking for the cluster" : "opening the data directory", false);
-    return StopAsked();
-  };
-  if (absl::Status status = node.Start(stop_start); !status.ok()) {
+  Daemon daemon;
+  // Only now that signals wait: an import and the resolver may take their time.
+  const absl::Status status = Start(command_line->options, &replacement, &daemon);
+  if (!daemon.node) {
+    if (absl::IsCancelled(status)) DieOf(PendingStopSignal());
+    return FailToStart(Describe(command_line->options, status));
+  }
+  stele::server::Node& node = *daemon.node;
+  const stele::server::Options& options = daemon.configuration.options;
+  if (!node.lifecycle().raft_runs()) {
     if (node.lifecycle().starts_over()) replacement.Ask();
     if (absl::IsCancelled(status)) DieOf(PendingStopSignal());
     return node.lifecycle().removed() ? EndRemoved(node, options, replacement)
                                       : FailToStart(Describe(options, status));
   }
-  const auto stop_joining = [&start_report, &node] {
-    const bool led = node.replica().has_leader();
-    start_report.Turn(led ? "catching up with the leader" : "waiting for a leader", led);
-    return StopAsked();
-  };
-  absl::Status status = node.ServeClients(stop_joining);
   if (!status.ok() && !absl::IsCancelled(status)) {
     if (node.lifecycle().starts_over()) replacement.Ask();
     node.Stop();

@@ -3,13 +3,15 @@
 #include <string>
 #include <vector>
 
-#include "fmt/format.h"
 #include "src/server/enrolment/used_directory.h"
 #include "src/server/recovery/join_plan.h"
+#include "src/server/start/obstacle.h"
+#include "src/server/start/start_context.h"
+#include "src/storage/member/boot_record.h"
 
 namespace stele::server {
 
-absl::Status CheckIsNotLeftFromFirstStart(const Options& options) {
+absl::Status CheckIsNotLeftFromFirstStart(storage::FileSystem* fs, const Options& options) {
   const std::vector<std::string> default_urls = {"http://localhost:2380"};
   const bool names_others = options.initial_members.size() > 1 || !options.discovery_srv.empty();
   // Pods and hosts with managed TLS have their own rules for a used directory.
@@ -17,19 +19,23 @@ absl::Status CheckIsNotLeftFromFirstStart(const Options& options) {
       options.force_new_cluster || options.replicas > 0 || options.init || !options.join.empty()) {
     return absl::OkStatus();
   }
-  const stelepb::BootRecord boot = BootRecordIn(options.data_dir);
-  if (boot.members_size() != 1 || PeerUrlsOf(boot.members(0)) != default_urls) {
+  const auto boot = ReadBootRecord(fs, options.data_dir + "/member").value_or(std::nullopt);
+  if (!boot || boot->members_size() != 1 || PeerUrlsOf(boot->members(0)) != default_urls) {
     return absl::OkStatus();
   }
   UsedDirectory directory(options.data_dir);
   if (absl::Status locked = directory.Lock(); !locked.ok()) return locked;
   const absl::StatusOr<bool> has_data = directory.HasData();
-  if (has_data.value_or(true) || LacksMemberData(options.data_dir)) return has_data.status();
-  return absl::FailedPreconditionError(fmt::format(
-      "data directory {0}: has a single-member cluster that never had a key, as after the first "
-      "start of the package, but the flags name other members. To form or join their cluster, move "
-      "{0} away and start again. To stay alone, remove {1}",
-      options.data_dir, options.discovery_srv.empty() ? "--initial-cluster" : "--discovery-srv"));
+  if (!has_data.ok() || LacksMemberData(options.data_dir)) return has_data.status();
+  const StartPlan plan =
+      PlanResume({.discovery = DiscoveryOf(options, /*is_founding=*/false),
+                  .fit = *has_data ? DataFit::kOwn : DataFit::kLeftFromFirstStart,
+                  .quorum = Quorum::kNone,
+                  .recorded = PeerAnswer::kEmpty,
+                  .others = PeerAnswer::kSilent});
+  if (plan.step == StartStep::kResume) return absl::OkStatus();
+  const char* const flag = options.discovery_srv.empty() ? "--initial-cluster" : "--discovery-srv";
+  return absl::FailedPreconditionError(Explain(plan.obstacle, flag, options));
 }
 
 }  // namespace stele::server

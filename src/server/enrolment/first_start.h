@@ -4,11 +4,12 @@
 
 #include "absl/status/status.h"
 #include "src/server/flags/options.h"
+#include "src/storage/file_system.h"
 
 namespace stele::server {
 
 // Fails if the flags name a cluster of several members, and the data directory has only a single
 // member with the default peer URL that never had a key. It changes no data.
-absl::Status CheckIsNotLeftFromFirstStart(const Options& options);
+absl::Status CheckIsNotLeftFromFirstStart(storage::FileSystem* fs, const Options& options);
 
 }  // namespace stele::server

@@ -88,23 +88,24 @@ class AuthoritySearch {
     const absl::StatusOr<bool> has_data = directory_.HasData();
     if (!has_data.ok()) return has_data.status();
     const std::string beside = DataBeside(options_.data_dir);
-    StartFacts facts = {.has_init = options_.init,
-                        .is_first = is_first_,
-                        .is_listed = others_.size() < options_.join.size(),
-                        .has_token = !absl::IsNotFound(token_.status()),
-                        .has_authorities = state_.has_authorities(),
-                        .has_data = *has_data,
-                        .has_data_beside = !beside.empty()};
+    const bool has_token = !absl::IsNotFound(token_.status());
     PeerReport greetings = {PeerAnswer::kSilent};
-    if (!facts.has_token && (facts.has_init || facts.has_authorities)) {
+    if (!has_token && (options_.init || state_.has_authorities())) {
       greetings = GreetHosts(others_, is_restored_ ? stelepb::Authorities() : state_.authorities());
     }
     storage::PosixFileSystem fs;
     const RefusalRecord record(&fs, options_.data_dir + "/member", PeerAnswer::kOtherCluster,
                                {BootRecordIn(options_.data_dir).cluster_id(), {}});
-    facts.recorded = record.Read().answer;
-    facts.others = greetings.answer;
-    const StartPlan plan = PlanStart(facts);
+    const NewHostFacts facts = {.has_init = options_.init,
+                                .is_first = is_first_,
+                                .is_listed = others_.size() < options_.join.size(),
+                                .has_token = has_token,
+                                .has_authorities = state_.has_authorities(),
+                                .has_data = *has_data,
+                                .has_data_beside = !beside.empty(),
+                                .recorded = record.Read().answer,
+                                .others = greetings.answer};
+    const StartPlan plan = PlanEnrolment(facts);
     if (plan.step == StartStep::kEnrol) return EnrolFirstTime(*has_data);
     if (plan.obstacle == StartObstacle::kNone) {
       state_.set_belongs_with_others(facts.others != PeerAnswer::kSilent);

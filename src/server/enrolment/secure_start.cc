@@ -3,7 +3,6 @@
 #include <netdb.h>
 #include <sys/socket.h>
 #include <sys/utsname.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -231,40 +230,41 @@ void SetCluster(const stelepb::Enrolment& state, Options* options) {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<MemberPki>> StartSecurely(Options* options,
-                                                         const SecureStart& start) {
-  const std::string directory = PkiDirectory(options->data_dir);
-  const bool has_state = access((directory + "/state").c_str(), F_OK) == 0;
-  if (options->adopt && !has_state) DeclineAdoptionOfTwo(options);
-  const bool has_own_tls = OwnTlsFlag(*options) != nullptr && !options->adopt;
-  if (!options->init && options->join.empty() && (!has_state || has_own_tls)) {
-    const char* const useless = FirstSet({{"adopt", options->adopt},
-                                          {"advertise", !options->advertise.empty()},
-                                          {"join-token-file", !options->join_token_file.empty()}});
-    if (useless == nullptr) return nullptr;
+absl::StatusOr<Configuration> StartSecurely(Options options, const SecureStart& start) {
+  const std::string directory = PkiDirectory(options.data_dir);
+  const bool has_state = start.files->Exists(directory + "/state");
+  if (options.adopt && !has_state) DeclineAdoptionOfTwo(&options);
+  const bool has_own_tls = OwnTlsFlag(options) != nullptr && !options.adopt;
+  if (!options.init && options.join.empty() && (!has_state || has_own_tls)) {
+    const char* const useless = FirstSet({{"adopt", options.adopt},
+                                          {"advertise", !options.advertise.empty()},
+                                          {"join-token-file", !options.join_token_file.empty()}});
+    if (useless == nullptr) return Configuration{std::move(options), nullptr};
     return BadStart(fmt::format("--{}: needs --init or --join", useless));
   }
-  const Options given = *options;
+  const Options given = options;
   std::vector<std::string> more_hosts;
-  if (options->adopt) more_hosts = DropFormerFlags(options);
-  UsedDirectory data_dir(options->data_dir);
-  absl::Status status = CheckSecureFlags(*options);
+  if (options.adopt) more_hosts = DropFormerFlags(&options);
+  UsedDirectory data_dir(options.data_dir);
+  absl::Status status = CheckSecureFlags(options);
   if (status.ok()) status = data_dir.Lock();
   if (!status.ok()) return status;
   const absl::StatusOr<stelepb::Enrolment> stored = ReadEnrolment(directory);
   if (!stored.ok() && !absl::IsNotFound(stored.status())) return stored.status();
   stelepb::Enrolment state = stored.value_or(stelepb::Enrolment());
-  status = PlaceMember(given, options, &state, &more_hosts);
+  status = PlaceMember(given, &options, &state, &more_hosts);
   if (!status.ok()) return status;
-  status = start.check_addresses(*options);
+  status = start.check_addresses(options);
   if (!status.ok()) {
     return BadStart(fmt::format("{}; see --advertise", std::string(status.message())));
   }
-  status = ObtainAuthorities(*options, start, &data_dir, &state);
+  status = ObtainAuthorities(options, start, &data_dir, &state);
   if (!status.ok()) return status;
-  SetTlsFiles(directory, options);
-  SetCluster(state, options);
-  return MemberPki::Open(start.host, directory, std::move(state), std::move(more_hosts));
+  SetTlsFiles(directory, &options);
+  SetCluster(state, &options);
+  auto pki = MemberPki::Open(start.host, directory, std::move(state), std::move(more_hosts));
+  if (!pki.ok()) return pki.status();
+  return Configuration{std::move(options), *std::move(pki)};
 }
 
 std::string JoinListenAddress(const pki::Address& address) {

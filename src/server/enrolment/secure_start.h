@@ -9,6 +9,7 @@
 #include "src/server/enrolment/member_pki.h"
 #include "src/server/flags/options.h"
 #include "src/server/front/http_routes.h"
+#include "src/storage/file_system.h"
 
 namespace stele::server {
 
@@ -20,12 +21,16 @@ struct SecureStart {
   // For the join port of a host that waits.
   HttpRoutes* no_routes;
   Host* host;  // starts the thread that renews the certificates
+  storage::FileSystem* files;
 };
 
-// Null for a member that does not manage its certificates. Otherwise `options` gets the URLs, the
-// TLS files and the known members.
-absl::StatusOr<std::unique_ptr<MemberPki>> StartSecurely(Options* options,
-                                                         const SecureStart& start);
+// The flags, completed with the URLs, TLS files and known members that follow from enrolment.
+struct Configuration {
+  Options options;
+  std::unique_ptr<MemberPki> pki;  // null unless the member manages its certificates
+};
+
+absl::StatusOr<Configuration> StartSecurely(Options options, const SecureStart& start);
 
 // HOST:PORT of the join port.
 std::string JoinListenAddress(const pki::Address& address);

@@ -58,7 +58,12 @@ absl::Status ClusterMember::Recover(const std::function<bool()>& give_up) {
   const bool forces = status.ok() && guard_.Forces();
   if (status.ok()) status = repair_->RecoverOrHeal(forces, give_up);
   if (status.ok() && forces) status = storage_.ForceNewCluster(give_up);
-  if (status.ok()) status = guard_.CheckOwnData();
+  give_up_ = nullptr;
+  return status;
+}
+
+absl::Status ClusterMember::CheckData() {
+  absl::Status status = guard_.CheckOwnData();
   if (status.ok()) MakeParts();
   return status;
 }

@@ -2,7 +2,7 @@
 // the other members. It reaches the machine only through the interfaces in Dependencies, so the
 // daemon (node.h) and the simulator run the same code.
 //
-// The owner's thread calls Recover, Join and AwaitReady in this order, and Stop. They block, and
+// StartMember calls Recover, CheckData, Join and AwaitReady, and the owner Stop. They block, and
 // ask `give_up` again and again meanwhile; kCancelled when it says so. Any other error is one line
 // that names the flag or the path and the cause.
 #pragma once
@@ -49,17 +49,19 @@ class ClusterMember {
   ClusterMember(const ClusterMember&) = delete;
   ClusterMember& operator=(const ClusterMember&) = delete;
 
-  // Recovers the WAL and the store and makes all parts. Damaged data is repaired first, which waits
-  // for the other members. The owner then serves peers().methods() on the peer port.
+  // Recovers the WAL and the store. Corrupt data is repaired first, which waits for the peers.
   absl::Status Recover(const std::function<bool()>& give_up);
-  // Between Recover and Join. What the hooks use must live until Stop has returned.
+  // Refuses data that this member must not use, and otherwise makes all parts. The owner then
+  // serves peers().methods() on the peer port.
+  absl::Status CheckData();
+  // Between CheckData and Join. What the hooks use must live until Stop has returned.
   void Attach(Feature feature) { features_.push_back(std::move(feature)); }
   // Asks the others whether this member's data is the latest it had, and then runs Raft.
   absl::Status Join(const std::function<bool()>& give_up);
   // Returns when this member is known to a cluster with a leader, and its features are prepared.
   absl::Status AwaitReady(const std::function<bool()>& give_up);
   // Hands leadership over and makes everything durable. `close_client_ports` lets running calls
-  // finish. REQUIRES: Recover was successful, and this is the first call.
+  // finish. REQUIRES: CheckData was successful, and this is the first call.
   void Stop(const std::function<void()>& close_client_ports,
             const std::function<void()>& close_other_ports);
 
@@ -71,7 +73,7 @@ class ClusterMember {
 
   const BootState& boot() const { return boot_; }
   MemberStorage& storage() { return storage_; }
-  // These need a successful Recover.
+  // These need a successful CheckData.
   Threads& threads() { return threads_; }
   Replica& replica() const { return *replica_; }
   Peers& peers() const { return *peers_; }

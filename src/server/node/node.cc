@@ -30,7 +30,7 @@ Node::Node(const Options* options, Host* host, MemberPki* pki)
 
 Node::~Node() { Stop(); }
 
-absl::Status Node::Start(const std::function<bool()>& give_up) {
+absl::StatusOr<ClusterMember*> Node::MakeMember(const std::function<bool()>& give_up) {
   absl::Status status = Open();
   if (status.ok() && data_dir_->KeepsEtcdFiles()) {
     status = AwaitEtcdStopped(common_.options, &file_system_, data_dir_->member(),
@@ -42,11 +42,14 @@ absl::Status Node::Start(const std::function<bool()>& give_up) {
       &common_, &disk_, network_.get(), data_dir_.get(), &lifecycle_,
       [this](const MethodRows* methods) { return OpenEmptyPeerPort(methods); },
       pki_ != nullptr && pki_->state().is_founding()});
-  status = member_->Recover(give_up);
-  if (!status.ok()) return status;
+  return member_.get();
+}
+
+absl::Status Node::ServePeers() {
   declared_ = std::make_unique<DeclaredState>(&common_.options, member_.get(), &lifecycle_);
   AttachProtection();
-  if (status = MakeFollower(); !status.ok()) return status;
+  absl::Status status = MakeFollower();
+  if (!status.ok()) return status;
   security_.MakeAuth(&member_->replica());
   latency_ = std::make_unique<LatencyMonitor>(&common_, member_.get());
   backup_ = std::make_unique<Backup>(&common_, &disk_, member_.get(), pki_);
@@ -66,7 +69,7 @@ absl::Status Node::Start(const std::function<bool()>& give_up) {
   if (status.ok()) status = listeners_->ServePeers();
   if (!status.ok()) return status;
   spdlog::info("caches and memtables use up to {} MiB", common_.memory_budget.cache_bytes() >> 20U);
-  return member_->Join(give_up);
+  return absl::OkStatus();
 }
 
 // What is made is kept in the data directory, what is given is judged before that is touched.
@@ -95,12 +98,10 @@ absl::Status Node::Open() {
   return makes_certificates ? security_.OpenTls() : absl::OkStatus();
 }
 
-absl::Status Node::ServeClients(const std::function<bool()>& give_up) {
-  absl::Status status = member_->AwaitReady(give_up);
-  if (!status.ok()) return status;
+absl::Status Node::ServeClients() {
   protection_->Watch();
   declared_->Watch();
-  if (join_port_ != nullptr) status = join_port_->Serve();
+  absl::Status status = join_port_ != nullptr ? join_port_->Serve() : absl::OkStatus();
   if (status.ok()) status = listeners_->ServeClients();
   if (status.ok()) latency_->Start();
   return status;

@@ -1,8 +1,6 @@
 // The daemon: a ClusterMember on this machine, with its ports, its TLS and what clients can call.
-// Start recovers, runs the pumps and joins the cluster; Stop hands over and makes everything
-// durable.
 //
-// The owner's thread calls Start, ServeClients and Stop.
+// StartMember (start_phases.h) calls MakeMember, ServePeers and ServeClients on the owner's thread.
 #pragma once
 
 #include <cstdint>
@@ -37,24 +35,19 @@ class Node {
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
 
-  // Recovers the log and the store, asks the other members whether they are what they were, and
-  // takes part in elections from then on; damaged data is repaired first, which waits for the
-  // others. `give_up` is asked again and again while waiting. The error is one line that names the
-  // flag or the path and the cause.
-  absl::Status Start(const std::function<bool()>& give_up);
+  // These are the steps of a StartingProcess.
+  absl::StatusOr<ClusterMember*> MakeMember(const std::function<bool()>& give_up);
+  absl::Status ServePeers();
+  absl::Status ServeClients();
 
-  // Once this member is known to a cluster with a leader, opens the client port. `give_up` is asked
-  // again and again while waiting; kCancelled when it says so.
-  absl::Status ServeClients(const std::function<bool()>& give_up);
-
-  // Before Stop; see DeclaredState. REQUIRES: Start was successful.
+  // Before Stop; see DeclaredState. REQUIRES: lifecycle().raft_runs().
   void LeaveIfScaledDown() const;
 
   // Hands leadership over, lets running calls finish, and makes everything durable. Idempotent.
   void Stop();
 
   Lifecycle& lifecycle() { return lifecycle_; }
-  // REQUIRES: Start was successful.
+  // REQUIRES: lifecycle().raft_runs().
   const Replica& replica() const { return member_->replica(); }
   // REQUIRES: lifecycle().removed().
   std::string RemovedMessage() const { return member_->RemovedMessage(); }

@@ -113,11 +113,11 @@ absl::StatusOr<BootstrapPlan> Bootstrapper::Attempt(const std::function<bool()>&
   }
   const RefusalRecord record = Record();
   const PeerReport recorded = record.Read();
-  const StartPlan plan = PlanStart({.discovery = context_.discovery,
-                                    .is_first = OwnOrdinal(options_) == 0U,
-                                    .recorded = recorded.answer,
-                                    .others = report.answer,
-                                    .has_etcd_name = options_.has_etcd_name});
+  const StartPlan plan = PlanBootstrapOrJoin({.discovery = context_.discovery,
+                                              .is_first_pod = OwnOrdinal(options_) == 0U,
+                                              .has_etcd_name = options_.has_etcd_name,
+                                              .recorded = recorded.answer,
+                                              .others = report.answer});
   if (plan.step == StartStep::kJoin) return Join(report);
   if (plan.step == StartStep::kRepair) {
     context_.boot->set_cluster_id(report.cluster.cluster_id());

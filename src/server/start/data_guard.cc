@@ -53,14 +53,11 @@ std::string Misplacement(const Options& options, const BootState& boot,
 
 bool DataGuard::Forces() const {
   if (!options_.force_new_cluster) return false;
-  // With a list, an empty directory gets its data first.
-  const bool has_data = context_.discovery <= Discovery::kExistingList ||
-                        !LacksMemberData(context_.files, options_.data_dir);
-  StartFacts facts = {.discovery = context_.discovery, .forces = true, .has_data = has_data};
-  if (options_.replicas > 0) {
-    facts.others = FindLeader(OtherInitialUrls(options_), context_.network).answer;
-  }
-  if (PlanStart(facts).step == StartStep::kForce) return true;
+  const bool has_data = !LacksMemberData(context_.files, options_.data_dir);
+  const PeerAnswer others = options_.replicas > 0
+                                ? FindLeader(OtherInitialUrls(options_), context_.network).answer
+                                : PeerAnswer::kSilent;
+  if (MayForce(context_.discovery, has_data, others)) return true;
   spdlog::warn("no new cluster is forced, because {}; remove the flag",
                has_data ? "the other pods have a leader" : "this member has no data");
   return false;
@@ -74,20 +71,30 @@ absl::Status DataGuard::CheckOwnData() const {
   };
   PeerReport recorded = recall(PeerAnswer::kSuccessor);
   if (self.is_restored_alone) recorded.Add(recall(PeerAnswer::kTwin));
+  DataFacts facts = {.discovery = context_.discovery,
+                     .fit = DataFit::kOwn,
+                     .quorum = Quorum::kNone,
+                     .recorded = PeerAnswer::kEmpty,
+                     .others = PeerAnswer::kSilent};
   const BootState::Members members = context_.boot->members();
   if (const stelepb::MemberRecord* const own =
           EntryIfMoved(options_, members, storage_.identity().self)) {
     if (const std::string cause = Misplacement(options_, *context_.boot, *own); !cause.empty()) {
-      return Judge({.is_misplaced = true}, {.details = cause});
+      facts.fit = DataFit::kOfOtherMember;
+      return Judge(facts, {.details = cause});
     }
     // A single member does not talk to its former cluster, so a copy of it is harmless.
     if (members.size() > 1) {
       const PeerReport former = AskPeers(self, PeerUrlsOf(*own), context_.network);
-      if (former.answer == PeerAnswer::kOriginal) return Judge({.others = former.answer}, former);
+      if (former.answer == PeerAnswer::kOriginal) {
+        facts.others = former.answer;
+        return Judge(facts, former);
+      }
       recorded.Add(recall(PeerAnswer::kOriginal));
     }
   }
-  return Judge({.recorded = recorded.answer}, recorded);
+  facts.recorded = recorded.answer;
+  return Judge(facts, recorded);
 }
 
 absl::Status DataGuard::CheckOthers(Quorum quorum) const {
@@ -110,7 +117,12 @@ absl::Status DataGuard::CheckHosts(const std::vector<std::string>& urls, Quorum 
     if (report.answer < PeerAnswer::kOtherCluster || report.answer == PeerAnswer::kOriginal) {
       continue;
     }
-    absl::Status status = Judge({.quorum = quorum, .others = report.answer}, report);
+    absl::Status status = Judge({.discovery = context_.discovery,
+                                 .fit = DataFit::kOwn,
+                                 .quorum = quorum,
+                                 .recorded = PeerAnswer::kEmpty,
+                                 .others = report.answer},
+                                report);
     if (!status.ok()) return status;
     if (quorum != Quorum::kNone) continue;
     const stelepb::MemberList& other = report.cluster;
@@ -140,10 +152,8 @@ AskingMember DataGuard::Self(Quorum quorum) const {
   return self;
 }
 
-absl::Status DataGuard::Judge(StartFacts facts, const PeerReport& evidence) const {
-  facts.discovery = context_.discovery;
-  facts.has_data = true;
-  const StartPlan plan = PlanStart(facts);
+absl::Status DataGuard::Judge(const DataFacts& facts, const PeerReport& evidence) const {
+  const StartPlan plan = PlanResume(facts);
   if (plan.step == StartStep::kResume) return absl::OkStatus();
   const Advice advice = storage_.advice();
   const RefusalRecord record(context_.files, advice.member_dir, evidence.answer,

@@ -31,7 +31,7 @@ class DataGuard {
 
  private:
   AskingMember Self(Quorum quorum) const;
-  absl::Status Judge(StartFacts facts, const PeerReport& evidence) const;
+  absl::Status Judge(const DataFacts& facts, const PeerReport& evidence) const;
 
   const StartContext& context_;
   const Options& options_;

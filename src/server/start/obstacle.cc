@@ -34,6 +34,10 @@ const char* TextOf(StartObstacle obstacle, const Options& options) {
              "gone, start all members, or remove {record}";
     case StartObstacle::kMisplaced:
       return "data directory {dir}: {details}. {join}. {restore}";
+    case StartObstacle::kLeftFromFirstStart:
+      return "data directory {dir}: has a single-member cluster that never had a key, as after the "
+             "first start of the package, but the flags name other members. To form or join their "
+             "cluster, move {dir} away and start again. To stay alone, remove {details}";
     case StartObstacle::kCopy:
       return "data directory {dir}: is a copy: {details}. {join}. {restore}. If the member is "
              "moving here, stop it there for good, and remove {record}";

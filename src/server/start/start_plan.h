@@ -1,4 +1,4 @@
-// The decision about how a member starts, as a pure function (docs/internals/starting.md).
+// The decisions about how a member starts, as pure functions (docs/internals/starting.md).
 #pragma once
 
 #include <cstdint>
@@ -10,7 +10,6 @@ enum class Discovery : std::uint8_t {
   kNewList,       // --initial-cluster with the state `new`, or CAs that --init has just made
   kExistingList,  // the same with `existing`
   kPods,          // --replicas
-  kJoinList,      // --join, while the host is not known to belong to the cluster there
   kEnrolled,      // it has the CAs of its cluster
 };
 
@@ -30,33 +29,49 @@ enum class PeerAnswer : std::uint8_t {
 // What the member has reached of its own cluster.
 enum class Quorum : std::uint8_t { kNone, kMajority, kLeader };
 
-struct StartFacts {
-  Discovery discovery = Discovery::kJoinList;
-  bool forces = false;
-  bool has_init = false;
-  bool is_first = false;         // pod 0, or the first address of --join
-  bool is_listed = false;        // in --join
-  bool has_token = false;        // for other CAs than its own
-  bool has_authorities = false;  // from an earlier --init
-  bool has_data = false;  // with kJoinList: other than a single member's store that never had a key
-  bool has_data_beside = false;  // see DataBeside
-  bool is_misplaced = false;     // the data is that of another member than the flags name
-  Quorum quorum = Quorum::kNone;
-  PeerAnswer recorded = PeerAnswer::kEmpty;  // the answer for which an earlier start was refused
-  PeerAnswer others = PeerAnswer::kSilent;
-  bool has_etcd_name = false;
+// The facts have no defaults, so the compiler reports a caller that omits one. In each struct,
+// `others` is what the other hosts answer now, and `recorded` is the answer for which an earlier
+// start was refused, or kEmpty.
+
+// A host with --join that is not known to belong to the cluster there.
+struct NewHostFacts {
+  bool has_init;
+  bool is_first;         // it has the first address of --join
+  bool is_listed;        // it has any address of --join
+  bool has_token;        // it has a token for other CAs than its own
+  bool has_authorities;  // an earlier --init has made CAs
+  bool has_data;         // a single member's store that never had a key does not count
+  bool has_data_beside;  // see DataBeside
+  PeerAnswer recorded;
+  PeerAnswer others;
 };
 
-enum class StartStep : std::uint8_t {
-  kResume,
-  kForce,
-  kFound,
-  kEnrol,
-  kJoin,
-  kRepair,
-  kWait,
-  kRefuse
+// A member whose data directory is empty.
+struct EmptyMemberFacts {
+  Discovery discovery;
+  bool is_first_pod;
+  bool has_etcd_name;  // the program was started as `etcd`
+  PeerAnswer recorded;
+  PeerAnswer others;
 };
+
+// Whether a member's data fits its flags.
+enum class DataFit : std::uint8_t {
+  kOwn,
+  kOfOtherMember,
+  kLeftFromFirstStart,  // see enrolment/first_start.h
+};
+
+// A member that has data.
+struct DataFacts {
+  Discovery discovery;
+  DataFit fit;
+  Quorum quorum;
+  PeerAnswer recorded;
+  PeerAnswer others;
+};
+
+enum class StartStep : std::uint8_t { kResume, kFound, kEnrol, kJoin, kRepair, kWait, kRefuse };
 
 // Why a member waits or refuses. obstacle.h has the way out of each.
 enum class StartObstacle : std::uint8_t {
@@ -68,6 +83,7 @@ enum class StartObstacle : std::uint8_t {
   kOwnCluster,
   kOtherCluster,
   kMisplaced,
+  kLeftFromFirstStart,
   kCopy,
   kTwin,
   kSuperseded,
@@ -79,6 +95,11 @@ struct StartPlan {
 };
 
 // Ask again whenever the facts may have changed. Record `others` after kRefuse.
-StartPlan PlanStart(const StartFacts& facts);
+StartPlan PlanEnrolment(const NewHostFacts& facts);
+StartPlan PlanBootstrapOrJoin(const EmptyMemberFacts& facts);
+StartPlan PlanResume(const DataFacts& facts);
+
+// Whether --force-new-cluster takes effect. If it does, it precedes PlanResume.
+bool MayForce(Discovery discovery, bool has_data, PeerAnswer others);
 
 }  // namespace stele::server

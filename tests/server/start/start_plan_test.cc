@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bitset>
 #include <functional>
+#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -16,6 +17,49 @@
 
 namespace stele::server {
 namespace {
+
+// The facts of all three decisions, so that each rule can be checked on every kind of start.
+struct StartFacts {
+  std::optional<Discovery> discovery = {};  // none for a new host
+  bool is_left_from_first_start = false;
+  bool has_init = false;
+  bool is_first = false;
+  bool is_listed = false;
+  bool has_token = false;
+  bool has_authorities = false;
+  bool has_data = false;
+  bool has_data_beside = false;
+  bool is_misplaced = false;
+  Quorum quorum = Quorum::kNone;
+  PeerAnswer recorded = PeerAnswer::kEmpty;
+  PeerAnswer others = PeerAnswer::kSilent;
+  bool has_etcd_name = false;
+};
+
+StartPlan PlanStart(const StartFacts& facts) {
+  if (!facts.discovery) {
+    return PlanEnrolment({facts.has_init, facts.is_first, facts.is_listed, facts.has_token,
+                          facts.has_authorities, facts.has_data, facts.has_data_beside,
+                          facts.recorded, facts.others});
+  }
+  if (!facts.has_data) {
+    return PlanBootstrapOrJoin(
+        {*facts.discovery, facts.is_first, facts.has_etcd_name, facts.recorded, facts.others});
+  }
+  DataFit fit = facts.is_misplaced ? DataFit::kOfOtherMember : DataFit::kOwn;
+  if (facts.is_left_from_first_start) fit = DataFit::kLeftFromFirstStart;
+  return PlanResume({*facts.discovery, fit, facts.quorum, facts.recorded, facts.others});
+}
+
+TEST(StartPlanTest, ForcingNeedsDataOrAListAndSparesPodsWithALeader) {
+  using enum Discovery;
+  using enum PeerAnswer;
+  for (const Discovery each : {kNewList, kExistingList, kPods, kEnrolled}) {
+    EXPECT_TRUE(MayForce(each, true, kSilent));
+    EXPECT_EQ(MayForce(each, true, kLeader), each != kPods);
+    EXPECT_EQ(MayForce(each, false, kSilent), each == kNewList || each == kExistingList);
+  }
+}
 
 TEST(StartPlanTest, Table) {
   using enum PeerAnswer;
@@ -41,6 +85,8 @@ TEST(StartPlanTest, Table) {
       {{.is_listed = true, .has_authorities = true}, kResume},
       {{.has_authorities = true, .has_data = true}, kResume},
       {{.has_authorities = true, .has_data = true, .others = kOtherCluster}, kRefuse},
+      {{.discovery = Discovery::kNewList, .is_left_from_first_start = true, .has_data = true},
+       kRefuse},
   };
   int number = 0;
   for (const auto& [facts, step] : rows) {
@@ -52,7 +98,7 @@ TEST(StartPlanTest, Table) {
 // What the code that gathers the facts can report.
 std::vector<PeerAnswer> PossibleAnswers(const StartFacts& facts) {
   using enum PeerAnswer;
-  if (facts.discovery == Discovery::kJoinList) return {kEmpty, kOwnCluster, kSilent, kOtherCluster};
+  if (!facts.discovery) return {kEmpty, kOwnCluster, kSilent, kOtherCluster};
   if (facts.has_data) {
     return {kEmpty, kOwnCluster, kSilent, kOtherCluster, kLeader, kTwin, kSuccessor, kOriginal};
   }
@@ -86,7 +132,8 @@ int CountBreaches(bool (*holds)(const StartFacts&, const StartPlan&)) {
     }
   };
   using enum Discovery;
-  for (const Discovery discovery : {kNewList, kExistingList, kPods, kJoinList, kEnrolled}) {
+  for (const auto discovery :
+       std::vector<std::optional<Discovery>>{kNewList, kExistingList, kPods, kEnrolled, {}}) {
     for (unsigned number = 0; number < 1024; ++number) {
       const std::bitset<10> is(number);
       StartFacts facts = {discovery, is[0], is[1], is[2], is[3], is[4], is[5], is[6], is[7], is[8]};
@@ -102,7 +149,7 @@ bool FoundsNothingBesideData(const StartFacts& facts, const StartPlan& plan) {
   if (facts.has_data || facts.others > PeerAnswer::kSilent) return false;
   // The members of a list need a majority of it before they serve. All others found alone.
   if (facts.discovery == Discovery::kNewList) return true;
-  if (facts.discovery == Discovery::kJoinList && (facts.has_token || facts.has_data_beside)) {
+  if (!facts.discovery && (facts.has_token || facts.has_data_beside)) {
     return false;
   }
   return facts.is_first && facts.others == PeerAnswer::kEmpty;
@@ -126,7 +173,7 @@ TEST(StartPlanTest, NoCopyOrReplacedClusterServes) {
 TEST(StartPlanTest, ARefusalOutlastsThePeerThatCausedIt) {
   const auto holds = [](const StartFacts& facts, const StartPlan& plan) {
     return facts.recorded == PeerAnswer::kEmpty || facts.others != PeerAnswer::kSilent ||
-           plan.obstacle != StartObstacle::kNone || plan.step == StartStep::kForce;
+           plan.obstacle != StartObstacle::kNone;
   };
   EXPECT_EQ(CountBreaches(holds), 0);
 }
@@ -138,7 +185,7 @@ TEST(StartPlanTest, EveryObstacleHasAWayOut) {
     StartFacts after = facts;
     if (plan.obstacle == StartObstacle::kDataBeside) {
       after.has_data_beside = false;
-    } else if (facts.discovery == Discovery::kJoinList) {
+    } else if (!facts.discovery) {
       after.has_token = true;
     } else {  // it discards its data, and joins a cluster that serves
       after.has_data = false;
@@ -154,6 +201,7 @@ TEST(StartPlanTest, EveryObstacleNamesThatWay) {
   using enum StartObstacle;
   const auto text = [](StartObstacle obstacle) { return Explain(obstacle, "d", Options()); };
   EXPECT_THAT(text(kDataBeside), testing::HasSubstr("move d to"));
+  EXPECT_THAT(text(kLeftFromFirstStart), testing::HasSubstr("away and start again"));
   EXPECT_THAT(text(kNoLeader), testing::HasSubstr("--force-new-cluster"));
   for (const StartObstacle each : {kNoToken, kOwnCluster}) {
     EXPECT_THAT(text(each), testing::HasSubstr("stele member invite"));

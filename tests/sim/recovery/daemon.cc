@@ -5,6 +5,7 @@
 #include "spdlog/spdlog.h"
 #include "src/server/flags/command_line.h"
 #include "src/server/node/following.h"
+#include "src/server/node/start_phases.h"
 #include "tests/sim/journal.h"
 
 namespace stele::sim {
@@ -64,7 +65,16 @@ void Daemon::End(bool starts_over) {
 }
 
 absl::Status Daemon::Start() {
-  const auto give_up = [this] { return stop_asked_; };
+  const auto make_member = [this](server::Configuration configuration, const auto& /*give_up*/) {
+    options_ = std::move(configuration.options);
+    return MakeMember();
+  };
+  return server::StartMember(
+      options_, {&host_, deps_.disk->files(), [this](auto...) { return stop_asked_; }, make_member,
+                 [this] { return ServePeers(); }, absl::OkStatus});
+}
+
+absl::StatusOr<server::ClusterMember*> Daemon::MakeMember() {
   auto data_dir = server::DataDir::Open(deps_.disk->files(), options_.data_dir);
   if (!data_dir.ok()) return data_dir.status();
   data_dir_ = *std::move(data_dir);
@@ -75,7 +85,10 @@ absl::Status Daemon::Start() {
   };
   member_ = std::make_unique<server::ClusterMember>(server::ClusterMember::Dependencies{
       &common_, deps_.disk, &network_, data_dir_.get(), &lifecycle_, open_port});
-  if (absl::Status status = member_->Recover(give_up); !status.ok()) return status;
+  return member_.get();
+}
+
+absl::Status Daemon::ServePeers() {
   has_parts_ = true;
   backup_ = std::make_unique<server::Backup>(
       &common_, deps_.disk, member_.get(), nullptr,
@@ -87,8 +100,7 @@ absl::Status Daemon::Start() {
   if (deps_.program.open_client_port) client_methods_ = deps_.program.open_client_port(this);
   deps_.switchboard->Listen(options_.initial_advertise_peer_urls.front(),
                             {deps_.machine, scheduler_, member_->peers().methods()});
-  absl::Status status = member_->Join(give_up);
-  return status.ok() ? member_->AwaitReady(give_up) : status;
+  return absl::OkStatus();
 }
 
 void Daemon::Main() {

@@ -1,4 +1,4 @@
-// One simulated process of steled: a ClusterMember, run as main.cc and Node run it.
+// One simulated process of steled: StartMember with a simulated host, disk and network.
 #pragma once
 
 #include <cstdint>
@@ -72,10 +72,12 @@ class Daemon {
  private:
   void Main();
   absl::Status Start();
+  absl::StatusOr<server::ClusterMember*> MakeMember();
+  absl::Status ServePeers();
   void End(bool starts_over);
 
   const Dependencies deps_;
-  const server::Options options_;
+  server::Options options_;
   const std::shared_ptr<Scheduler> scheduler_;
   SimHost host_;
   const server::Common common_;

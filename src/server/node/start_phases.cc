@@ -1,0 +1,133 @@
+#include "src/server/node/start_phases.h"
+
+#include <string>
+#include <utility>
+
+#include "spdlog/spdlog.h"
+#include "src/server/enrolment/first_start.h"
+#include "src/server/flags/srv_discovery.h"
+#include "src/server/front/http_routes.h"
+#include "src/server/node/etcd_import.h"
+#include "src/server/node/listeners.h"
+#include "src/server/recovery/etcd_origin.h"
+#include "src/server/recovery/node_parts.h"
+#include "src/storage/member/listed_urls.h"
+
+namespace stele::server {
+namespace {
+
+constexpr absl::Duration kDiscoveryTimeout = absl::Minutes(1);
+constexpr absl::Duration kOwnNameTimeout = absl::Seconds(30);  // as in etcd
+
+class StartPhases {
+ public:
+  StartPhases(Options flags, const StartingProcess& process)
+      : process_(process), configuration_{std::move(flags), nullptr} {}
+
+  absl::Status Run() {
+    absl::Status status = Import();
+    if (status.ok()) status = Enrol();
+    if (status.ok()) status = Open();
+    if (status.ok()) status = Check();
+    if (status.ok()) status = Admit();
+    if (status.ok()) status = Announce();
+    return status;
+  }
+
+ private:
+  // Converts the data directory if it is etcd's.
+  absl::Status Import() {
+    Options& options = configuration_.options;
+    auto origin = FindEtcdOrigin(process_.files, &options);
+    if (!origin.ok()) return origin.status();
+    if (*origin != nullptr) {
+      absl::Status status = ImportEtcdData(options, (*origin)->paths, [this] {
+        return process_.is_stop_asked("importing etcd's data", /*advances=*/true);
+      });
+      if (!status.ok()) return status;
+      origin->reset();
+    }
+    // Opening the directory puts the data in place, where the next phase looks for it.
+    if (!DataDir::IsSwitching(process_.files, options.data_dir)) return absl::OkStatus();
+    return DataDir::Open(process_.files, options.data_dir).status();
+  }
+
+  // Settles the member's addresses, peers and certificates. The configuration is final afterwards.
+  absl::Status Enrol() {
+    Options& options = configuration_.options;
+    absl::Status status = CheckIsNotLeftFromFirstStart(process_.files, options);
+    if (status.ok()) status = DiscoverMembers(&options, kDiscoveryTimeout, give_up_);
+    if (status.ok()) status = AwaitOwnName(options);
+    if (!status.ok()) return status;
+    options.initial_advertise_peer_urls =
+        AsListed(options.initial_members, options.name, options.initial_advertise_peer_urls);
+    absl::StatusOr<Configuration> enrolled = StartSecurely(
+        options, {CheckAddresses, give_up_, NoHttpRoutes(), process_.host, process_.files});
+    if (!enrolled.ok()) return enrolled.status();
+    configuration_ = *std::move(enrolled);
+    return absl::OkStatus();
+  }
+
+  // Recovers the WAL and the store. A member without data bootstraps or joins a cluster.
+  absl::Status Open() {
+    const Options& options = configuration_.options;
+    const bool searches = (options.replicas > 0 || options.manages_certificates) &&
+                          !DataDir::HoldsOwnData(process_.files, options.data_dir);
+    if (!searches) activity_ = "opening the data directory";
+    const auto member = process_.make_member(std::move(configuration_), give_up_);
+    if (!member.ok()) return member.status();
+    member_ = *member;
+    return member_->Recover(give_up_);
+  }
+
+  // Refuses data that is another member's or a copy, before any peer can connect.
+  absl::Status Check() const { return member_->CheckData(); }
+
+  // Asks the peers whether this data is the member's latest, and then runs Raft.
+  absl::Status Admit() const {
+    const absl::Status status = process_.serve_peers();
+    return status.ok() ? member_->Join(give_up_) : status;
+  }
+
+  // Publishes the member's name and client URLs through Raft, and opens the client ports.
+  absl::Status Announce() const {
+    const absl::Status status = member_->AwaitReady([this] {
+      const bool has_leader = member_->replica().has_leader();
+      return process_.is_stop_asked(
+          has_leader ? "catching up with the leader" : "waiting for a leader", has_leader);
+    });
+    return status.ok() ? process_.serve_clients() : status;
+  }
+
+  // The DNS name of a new member may appear some time after it has started, as a pod's does.
+  absl::Status AwaitOwnName(const Options& options) const {
+    if (DataDir::IsBootstrapped(options.data_dir)) return absl::OkStatus();
+    Host& host = *process_.host;
+    const absl::Duration until = host.Now() + kOwnNameTimeout;
+    for (bool has_warned = false; host.Now() < until; has_warned = true) {
+      const std::string url =
+          UnresolvedUrl(options.initial_members, options.name, options.initial_advertise_peer_urls);
+      if (url.empty()) break;
+      if (!has_warned) spdlog::warn("waiting for the host name in {} to resolve", url);
+      if (give_up_()) return absl::CancelledError("asked to stop");
+      host.Sleep(absl::Milliseconds(500));
+    }
+    return absl::OkStatus();
+  }
+
+  const StartingProcess& process_;
+  Configuration configuration_;  // Open passes it to the process
+  ClusterMember* member_ = nullptr;
+  std::string_view activity_ = "looking for the cluster";
+  const std::function<bool()> give_up_ = [this] {
+    return process_.is_stop_asked(activity_, /*advances=*/false);
+  };
+};
+
+}  // namespace
+
+absl::Status StartMember(Options flags, const StartingProcess& process) {
+  return StartPhases(std::move(flags), process).Run();
+}
+
+}  // namespace stele::server
