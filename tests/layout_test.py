@@ -38,7 +38,7 @@ ALLOWED = {
     "client/": f"client/|{BASE}",
     "command/.*/": f"command/|base/curl/|{COMMANDS}",
     "command/": COMMANDS,
-    "fleet/": "fleet/|command/|client/|base/",
+    "fleet/": "fleet/|command/|client/|base/|raft/check.h",
     "stele/values/": "stele/values/|base/text/",
     "stele/(history|status|etcd)/": f"stele/|{COMMANDS}",
     "stele/offline/": f"stele/offline/|storage/|{COMMANDS}",

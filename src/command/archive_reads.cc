@@ -9,6 +9,7 @@
 #include "absl/time/clock.h"
 #include "src/base/archive_wait.h"
 #include "src/base/text/printable.h"
+#include "src/client/boot_time.h"
 
 namespace stele::client {
 namespace {
@@ -18,12 +19,12 @@ constexpr absl::Duration kArchiveWaitMax = absl::Hours(1);
 
 template <class Ask>
 auto AwaitArchive(Ask ask, absl::Time give_up = absl::InfiniteFuture()) {
-  const absl::Time began = absl::Now();
-  give_up = std::min(give_up, began + kArchiveWaitMax);
+  const absl::Duration began = client::BootTime();
+  const client::TimeLimit limit(std::min(give_up - absl::Now(), kArchiveWaitMax));
   bool is_drawn = false;
   auto answer = ask();
-  while (IsArchiveWait(answer.status()) && absl::Now() < give_up) {
-    const absl::Duration waited = absl::Now() - began;
+  while (IsArchiveWait(answer.status()) && !limit.IsOver()) {
+    const absl::Duration waited = client::BootTime() - began;
     if (waited > absl::Milliseconds(500) && isatty(STDERR_FILENO) == 1) {
       const std::string text(answer.status().message());
       std::fprintf(stderr, "\r\x1b[K%s", text::Printable(text).c_str());

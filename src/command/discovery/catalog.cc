@@ -67,12 +67,12 @@ std::optional<ServiceRecord> Catalog::FindDeparted(const Strings& path,
   return found->second.first;
 }
 
-std::shared_ptr<const Directory> Catalog::directory() const {
+std::shared_ptr<const fleet::Directory> Catalog::directory() const {
   const std::lock_guard lock(mutex_);
   return directory_;
 }
 
-void Catalog::set_directory(std::shared_ptr<const Directory> directory) {
+void Catalog::set_directory(std::shared_ptr<const fleet::Directory> directory) {
   const std::lock_guard lock(mutex_);
   directory_.swap(directory);
 }

@@ -43,8 +43,8 @@ class Catalog {
   std::optional<ServiceRecord> FindDeparted(const Strings& path, Clock::time_point now) const;
 
   // The names on the container network; null if there is none.
-  std::shared_ptr<const Directory> directory() const;
-  void set_directory(std::shared_ptr<const Directory> directory);
+  std::shared_ptr<const fleet::Directory> directory() const;
+  void set_directory(std::shared_ptr<const fleet::Directory> directory);
 
  private:
   void NoteDeparture(const ServiceRecord& record, Clock::time_point now);
@@ -56,7 +56,7 @@ class Catalog {
   std::map<std::pair<Strings, std::string>, ServiceRecord> records_;
   // With the time at which each is forgotten.
   std::map<Strings, std::pair<ServiceRecord, Clock::time_point>> departed_;
-  std::shared_ptr<const Directory> directory_;
+  std::shared_ptr<const fleet::Directory> directory_;
 };
 
 // The records that have a port, as the JSON of Prometheus's http_sd. An empty `service` means all.

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "src/fleet/model/records.h"
+#include "src/raft/check.h"
 
 namespace stele::fleet {
 namespace {
@@ -147,6 +148,7 @@ void Occupy(HostLoad* load, const Assignment& assignment, int64_t sign) {
   load->used.cpu_millis += sign * reserved.cpu_millis;
   for (const std::string& port : FixedPorts(assignment)) load->ports[port] += sign;
   load->jobs[assignment.job].all += sign;
+  STELE_CHECK(load->jobs[assignment.job].all >= 0);
 }
 
 void SetStaying(Placed& placed, bool staying) {
@@ -155,6 +157,7 @@ void SetStaying(Placed& placed, bool staying) {
   if (placed.load == nullptr || placed.assignment->finished) return;
   placed.load->jobs[placed.assignment->job].staying += staying ? 1 : -1;
   placed.load->staying += staying ? 1 : -1;
+  STELE_CHECK(placed.load->staying >= 0);
 }
 
 MaybeRefusal Mismatch(const HostLoad& load, const Demand& demand) {

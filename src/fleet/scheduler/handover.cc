@@ -7,10 +7,6 @@
 namespace stele::fleet {
 namespace {
 
-bool HasDomain(const JobSpec& spec, const Domain& domain) {
-  return std::ranges::count(spec.domains, domain.name, &Domain::name) > 0;
-}
-
 bool HasIngressPort(const JobSpec& spec, const Port& port) {
   return IsIngressPort(port) && !spec.container.networks.empty() &&
          std::ranges::any_of(spec.container.ports, [&port](const Port& each) {
@@ -19,6 +15,10 @@ bool HasIngressPort(const JobSpec& spec, const Port& port) {
 }
 
 }  // namespace
+
+bool HasDomain(const JobSpec& spec, const Domain& domain) {
+  return std::ranges::count(spec.domains, domain.name, &Domain::name) > 0;
+}
 
 bool SharesIngress(const JobSpec& first, const JobSpec& second) {
   return std::ranges::any_of(first.domains,

@@ -6,6 +6,7 @@
 
 namespace stele::fleet {
 
+bool HasDomain(const JobSpec& spec, const Domain& domain);
 bool SharesIngress(const JobSpec& first, const JobSpec& second);
 
 // `next`, with the ingress of `present` that `successor` is going to take.

@@ -5,6 +5,7 @@
 
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
+#include "src/fleet/scheduler/handover.h"
 
 namespace stele::fleet {
 namespace {
@@ -30,10 +31,6 @@ const JobSpec* SpecOnNetwork(const Job& job) {
              : nullptr;
 }
 
-bool NamesDomain(const JobSpec& spec, const Domain& domain) {
-  return std::ranges::count(spec.domains, domain.name, &Domain::name) > 0;
-}
-
 bool IsServedByOther(const FleetState& state, const std::string& job, const Domain& domain) {
   const auto serves = [&domain](const auto& each) {
     return std::ranges::count(each.second.domains, domain.name, &Domain::name) > 0;
@@ -54,16 +51,16 @@ std::vector<Domain> ServedDomains(const FleetState& state, const Job& job, const
   const auto is_claimed = [&](const Domain& domain) {
     return std::ranges::any_of(state.jobs, [&](const auto& each) {
       return each.first != job.name && each.second.job &&
-             NamesDomain(each.second.job->current.spec, domain);
+             HasDomain(each.second.job->current.spec, domain);
     });
   };
   std::vector<Domain> domains = spec.domains;
   std::erase_if(domains, [&](const Domain& each) {
-    return !NamesDomain(job.previous->spec, each) && is_claimed(each) &&
+    return !HasDomain(job.previous->spec, each) && is_claimed(each) &&
            IsServedByOther(state, job.name, each);
   });
   for (const Domain& each : job.previous->spec.domains) {
-    if (!NamesDomain(spec, each) && !is_claimed(each)) domains.push_back(each);
+    if (!HasDomain(spec, each) && !is_claimed(each)) domains.push_back(each);
   }
   return domains;
 }

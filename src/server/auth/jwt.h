@@ -1,6 +1,8 @@
 // JSON Web Tokens as etcd makes them: claims `username`, `revision` and `exp`, signed with the one
 // algorithm that --auth-token names. A token from another signer may also have `nbf`.
 //
+// Debian's cpp-jwt cannot replace this: it lacks PS256 to PS512 and EdDSA, which etcd accepts.
+//
 // Immutable but for what is remembered; any thread.
 #pragma once
 

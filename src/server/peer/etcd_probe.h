@@ -1,4 +1,5 @@
-// Finds out whether an etcd is listening at a peer URL.
+// Finds out whether an etcd is listening at a peer URL. It uses the member's own dialer instead of
+// libcurl, so that the TLS checks are those of every other peer connection.
 #pragma once
 
 #include <cstdint>

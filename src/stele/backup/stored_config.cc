@@ -9,6 +9,7 @@
 #include "src/base/monotonic_time.h"
 #include "src/base/text/printable.h"
 #include "src/command/exit_status.h"
+#include "src/command/poll.h"
 #include "src/command/runner.h"
 #include "src/stele/status/backup_text.h"
 #include "src/stele/status/commands.h"
@@ -65,12 +66,11 @@ absl::Status WriteConfig(const client::Caller& caller, StoredConfig* stored) {
 absl::Status UploadLastWrites(const client::Caller& caller, StoredConfig* stored) {
   constexpr absl::Duration kStandstill = absl::Seconds(15);
   if (absl::Status written = WriteConfig(caller, stored); !written.ok()) return written;
-  for (absl::Time moved = server::MonotonicNow(); server::MonotonicNow() < moved + kStandstill;) {
-    absl::SleepFor(absl::Milliseconds(50));
+  for (cli::Poll poll(absl::Milliseconds(50), kStandstill); poll.Wait();) {
     const absl::StatusOr<StoredConfig> now = ReadStoredConfig(caller);
     if (!now.ok()) continue;
     if (now->progress.newest_revision() != stored->progress.newest_revision()) {
-      moved = server::MonotonicNow();
+      poll.NoteProgress();
     }
     stored->progress = now->progress;
     if (stored->progress.index() >= stored->version &&

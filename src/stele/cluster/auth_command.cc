@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/base/pki/setting_names.h"
 #include "src/base/text/text_file.h"
+#include "src/client/server_errors.h"
 #include "src/stele/cluster/commands.h"
 #include "src/stele/cluster/registry.h"
 
@@ -102,7 +103,7 @@ class ClusterAuthCommand {
     for (const absl::Status& added :
          {client.RoleAdd("root", caller.options).status(),
           client.UserAdd("root", std::nullopt, caller.options).status()}) {
-      if (!added.ok() && !absl::StrContains(added.message(), "already exists")) return added;
+      if (!added.ok() && !client::IsUserOrRoleDuplicate(added)) return added;
     }
     const absl::Status granted = client.UserGrantRole("root", "root", caller.options).status();
     return granted.ok() ? client.AuthEnable(caller.options).status() : granted;

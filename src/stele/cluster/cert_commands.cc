@@ -10,6 +10,7 @@
 #include "src/base/pki/private_file.h"
 #include "src/base/pki/setting_names.h"
 #include "src/base/text/printable.h"
+#include "src/client/server_errors.h"
 #include "src/command/join_calls.h"
 #include "src/command/listing.h"
 #include "src/stele/cluster/commands.h"
@@ -27,7 +28,7 @@ absl::StatusOr<std::vector<std::string>> PrepareUser(const client::Caller& calle
                                                      const std::vector<std::string>& roles) {
   client::Client& client = *caller.client;
   auto user = client.UserGet(name, caller.options);
-  if (absl::StrContains(user.status().message(), "user name not found")) {
+  if (client::IsUserNotFound(user.status())) {
     const absl::Status added = client.UserAdd(name, std::nullopt, caller.options).status();
     if (!added.ok()) return added;
     AnnounceAtSource(caller, "the user " + name + " was added");

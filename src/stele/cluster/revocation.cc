@@ -2,13 +2,14 @@
 
 #include <algorithm>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "src/base/finalization.h"
 #include "src/base/pki/client_files.h"
 #include "src/base/pki/setting_names.h"
 #include "src/client/boot_time.h"
+#include "src/client/server_errors.h"
+#include "src/command/poll.h"
 #include "src/stele/cluster/registry.h"
 
 namespace stele::cluster {
@@ -30,13 +31,12 @@ absl::Status PutRevocation(const client::Caller& caller, const pki::Registry& re
   revocation.set_authority_id(
       pki::IdOf(authorities.has_next() ? authorities.next() : authorities.current()));
   // Revoking the pki/root in use ends this connection. Its member then writes new files.
-  const client::TimeLimit limit(absl::Seconds(10));
+  const cli::Poll poll(absl::Milliseconds(250), absl::Seconds(10));
   while (true) {
     absl::Status status = PutSetting(caller, name, revocation.SerializeAsString(), if_version);
     // An earlier attempt or a concurrent command has done it.
     if (absl::IsAborted(status)) return absl::OkStatus();
-    if (!absl::IsUnavailable(status) || limit.IsOver()) return status;
-    absl::SleepFor(absl::Milliseconds(250));
+    if (!absl::IsUnavailable(status) || !poll.Wait()) return status;
   }
 }
 
@@ -96,7 +96,7 @@ absl::StatusOr<bool> RevokeIfDeleted(const client::Caller& caller, const pki::Re
   const absl::Status found = caller.client->UserGet(user, caller.options).status();
   // Members have certificates for root before that user exists.
   if (found.ok() || user == "root") return false;
-  if (!absl::StrContains(found.message(), "user name not found")) return found;
+  if (!client::IsUserNotFound(found)) return found;
   const absl::Status status = RevokeUser(caller, registry, user);
   if (status.ok()) return true;
   if (!absl::IsFailedPrecondition(status)) return status;

@@ -10,6 +10,7 @@
 #include "src/base/text/text_file.h"
 #include "src/client/boot_time.h"
 #include "src/command/exit_status.h"
+#include "src/command/poll.h"
 #include "src/command/records/client_calls.h"
 #include "src/command/system/ipv4.h"
 #include "src/fleet/model/keys.h"
@@ -81,8 +82,7 @@ absl::Status RequireNewAgents(const FleetState& state) {
 absl::Status RequireLego(cli::Session& session, FleetState state, const std::string& key_id) {
   if (HasOrderingHost(state, key_id)) return absl::OkStatus();
   CommitTransaction(**session.client(), {{}, {{kNetworkTestKey, ""}}}).IgnoreError();
-  for (const client::TimeLimit limit(absl::Seconds(8)); !limit.IsOver();) {
-    absl::SleepFor(absl::Milliseconds(300));
+  for (const cli::Poll poll(absl::Milliseconds(300), absl::Seconds(8)); poll.Wait();) {
     const absl::StatusOr<Changes> snapshot = ReadSnapshot(**session.client(), kRoot);
     if (snapshot.ok()) state.Apply(*snapshot);
     if (HasOrderingHost(state, key_id)) return absl::OkStatus();

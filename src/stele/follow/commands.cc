@@ -12,6 +12,7 @@
 #include "nlohmann/json.hpp"
 #include "src/base/text/json_fields.h"
 #include "src/base/text/printable.h"
+#include "src/command/poll.h"
 #include "src/command/runner.h"
 #include "src/stele/status/commands.h"
 #include "src/stele/status/follow_text.h"
@@ -43,17 +44,17 @@ class ActivityLines {
   explicit ActivityLines(const cli::Session& session) : surveyor_(status::SurveyorOf(session)) {}
 
   void Update() {
-    if (absl::Now() < due_) return;
+    if (client::BootTime() < due_) return;
     const auto report = status::FollowOf(surveyor_.Run());
     const std::string activity = report ? status::FollowActivity(*report) : "";
     if (!activity.empty() && activity != shown_) std::fprintf(stderr, "%s\n", activity.c_str());
     shown_ = activity;
-    due_ = absl::Now() + kActivityInterval;
+    due_ = client::BootTime() + kActivityInterval;
   }
 
  private:
   status::Surveyor surveyor_;
-  absl::Time due_ = absl::Now() + kActivityInterval;
+  absl::Duration due_ = client::BootTime() + kActivityInterval;
   std::string shown_;
 };
 
@@ -71,19 +72,20 @@ absl::StatusOr<FollowPlan> Request(const cli::Session& session, const client::Ca
                         "these endpoints are not a follower; give those of the new cluster");
   }
   if (!response.ok()) return response.status();
-  for (absl::Time heard = absl::Now();; absl::SleepFor(kPollInterval)) {
+  for (cli::Poll poll(kPollInterval, kSilenceMax);;) {
     response = client::Follow(caller, request);
     if (!response.ok() && !IsWorthRepeating(response.status())) return response.status();
-    if (response.ok()) heard = absl::Now();
-    if (absl::Now() - heard > kSilenceMax) {
+    if (response.ok()) {
+      if (response->plan().request().id() != id) break;
+      request.set_action(FollowRequest::STATUS);
+      activity.Update();
+      poll.NoteProgress();
+    }
+    if (!poll.Wait()) {
       return cli::Failure(cli::kExitError,
                           "the cluster does not answer, so the outcome is unknown; see `stele "
                           "follow status` once it does");
     }
-    if (!response.ok()) continue;
-    if (response->plan().request().id() != id) break;
-    request.set_action(FollowRequest::STATUS);
-    activity.Update();
   }
   const FollowPlan& plan = response->plan();
   if (plan.answered_request() != id) {

@@ -6,6 +6,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "src/client/server_errors.h"
 #include "src/stele/history/own_records.h"
 
 namespace stele::client {
@@ -58,11 +59,10 @@ etcdserverpb::TxnRequest TxnOf(const ChangePlan& plan,
 }
 
 absl::Status ExplainCommitError(const absl::Status& status) {
-  if (absl::StrContains(status.message(), "too many operations")) {
+  if (client::HasTooManyOperations(status)) {
     return TooLarge("the change has more keys than this server's --max-txn-ops");
   }
-  if (absl::StrContains(status.message(), "request is too large") ||
-      absl::StrContains(status.message(), "larger than max")) {
+  if (client::IsRequestTooLarge(status)) {
     return TooLarge("the new values are larger than the server's --max-request-bytes");
   }
   if (absl::IsNotFound(status)) {

@@ -4,8 +4,8 @@
 #include <optional>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "src/client/server_errors.h"
 #include "src/command/archive_reads.h"
 #include "src/command/progress.h"
 #include "src/stele/history/point.h"
@@ -75,7 +75,7 @@ absl::StatusOr<std::vector<KeyChange>> ChangesOfRevision(const Caller& caller,
   }
   if (!readable.ok()) {
     status = ExplainRevisionError(caller, range, revision, readable.status());
-    const bool is_compacted = absl::StrContains(status.message(), "compacted");
+    const bool is_compacted = client::IsCompacted(status);
     return is_compacted ? NoEarlierVersions(revision) : status;
   }
   std::vector<KeyChange> changes = collected.Finish(revision, 0).changes;

@@ -14,6 +14,7 @@
 #include "src/base/status/protection_findings.h"
 #include "src/base/text/printable.h"
 #include "src/client/retry.h"
+#include "src/client/server_errors.h"
 #include "src/command/session.h"
 
 namespace stele::status {
@@ -39,8 +40,7 @@ Refusal RefusalOf(const absl::Status& status) {
   if (absl::StartsWith(status.message(), "TLS handshake")) return Refusal::kTls;
   // etcd reports a wrong password and a missing user as invalid arguments.
   const bool is_login = absl::IsUnauthenticated(status) || absl::IsPermissionDenied(status) ||
-                        absl::StrContains(status.message(), "authentication failed") ||
-                        absl::StrContains(status.message(), "user name is empty");
+                        client::IsLoginInvalid(status);
   return is_login ? Refusal::kLogin : Refusal::kNone;
 }
 

@@ -6,6 +6,7 @@
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
 #include "src/fleet/scheduler/release_start.h"
+#include "src/fleet/scheduler/releases.h"
 #include "tests/fleet/sim/scenario.h"
 
 namespace stele::fleet::sim {
@@ -86,6 +87,24 @@ TEST_F(ReleaseScenario, WithoutAReleaseARevertedDependencyDoesNotStartTheNewVers
   EXPECT_EQ(Images(), "api=v1 web=v1");
   Start(Service("api", "v2"));
   EXPECT_EQ(Images(), "api=v2 web=v2");
+}
+
+TEST_F(ReleaseScenario, AWaitingJobThatCannotBeScaledIsNotWrittenInEveryPass) {
+  JobRequest web = Service("web", "v1", "migrate");
+  web.count = 3;
+  Apply({Migration("crashes"), web});
+  FleetState state = world_.store.state();
+  state.jobs.at("web").job->global = true;
+  web.count = 1;
+  web.spec.container.image = "v2";
+  StoredProject project = world_.Draft("p", {Migration("crashes-later"), web});
+  project.mod_revision = 1;
+  const absl::Time now = world_.time.wall();
+  const Plan plan = Schedule(state, {now});
+  ASSERT_TRUE(plan.awaited.contains("web"));
+  const auto [release, change] = AdvanceRelease(state, project, plan, now);
+  ASSERT_EQ(release.StepOf("web")->awaits, "migrate");
+  for (const Write& write : change.writes) EXPECT_NE(write.key, JobKey("web"));
 }
 
 TEST_F(ReleaseScenario, AWorkerThatCrashesTwiceRevertsTheRelease) {

@@ -127,7 +127,7 @@ server::ApplyStage::Outputs DaemonRooms::StageOutputs() {
 }
 
 void DaemonRooms::MakeStage() {
-  server::ApplyStage::Surroundings around;
+  server::ApplyStage::Dependencies around;
   around.store = store_.get();
   around.clock = member_;
   around.proposals = process_.proposals;
