@@ -61,7 +61,7 @@ void ReleaseRunner::PrintSteps() const {
 }
 
 absl::StatusOr<bool> ReleaseRunner::Commit() {
-  if (!obstacle_.empty() || !is_new_) return true;
+  if (!is_new_) return true;
   return CommitChain(session_, CommitOf(name_, project_));
 }
 

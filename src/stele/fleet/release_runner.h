@@ -21,6 +21,7 @@ class ReleaseRunner {
 
   void PrintSteps() const;
   // False if the stored release has changed since `state`.
+  // REQUIRES: obstacle().empty()
   absl::StatusOr<bool> Commit();
   absl::Status Await(const WaitFlags& flags);
 
