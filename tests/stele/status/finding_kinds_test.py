@@ -1,23 +1,41 @@
 """The kinds of finding in the code, the manual and the alert rules agree."""
 
+import os
 import pathlib
 import re
 import unittest
 
+from findings_document import findings_document
+
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-KINDS = re.findall(r'{"([a-z-]+)", KindRow::k(\w+), KindRow::k(\w+)}',
-                   (ROOT / "src/base/status/finding.h").read_text())
+HEADER = (ROOT / "src/base/status/finding.h").read_text()
+PAGE = ROOT / "docs/findings.md"
+KINDS = re.findall(r'{"([a-z-]+)", KindRow::k(\w+), KindRow::k(\w+)}', HEADER)
 RULES = {rule.split()[0]: rule for rule in
          (ROOT / "contrib/prometheus/stele-alerts.yml").read_text().split("- alert:")[1:]}
 
 
 def documented(severity):
-    """The alert of each kind in that table of the manual."""
-    table = (ROOT / "docs/status.md").read_text().split(f"### {severity}s")[1].split("\n#")[0]
-    return dict(re.findall(r"^\| `([a-z-]+)` \|[^|]+\| (\w*) ?\|", table, re.M))
+    """The alert of each kind in that section of the manual."""
+    section = PAGE.read_text().split(f"\n## {severity}s")[1].split("\n## ")[0]
+    return {entry.split("`")[0]: "".join(re.findall(r"Its alert is `(\w+)`", entry))
+            for entry in section.split("\n### `")[1:]}
 
 
 class FindingKindsTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        if "STELE_WRITE_DOCS" in os.environ:
+            PAGE.write_text(findings_document(HEADER))
+
+    def test_the_page_is_current(self):
+        self.assertEqual(PAGE.read_text(), findings_document(HEADER),
+                         "run this test with STELE_WRITE_DOCS=1 in the environment")
+
+    def test_a_kind_needs_a_description(self):
+        with self.assertRaisesRegex(ValueError, "new-kind"):
+            findings_document('    {"new-kind", KindRow::kNote, KindRow::kMember},\n')
+
     def test_each_kind_has_one_row(self):
         for severity in "Problem", "Note":
             self.assertTrue(documented(severity))
