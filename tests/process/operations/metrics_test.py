@@ -3,6 +3,7 @@ same type, labels and buckets, or docs/metrics.md says why not. usage: metrics_t
 
 import collections
 import fnmatch
+import os
 import pathlib
 import re
 import subprocess
@@ -15,6 +16,7 @@ import urllib.request
 
 from etcdctl_cluster import PATIENCE_S, etcdctl_environment
 from members import Cluster, MembersTest
+from metrics_document import metrics_document
 from metrics_page import scrape
 from waiting import eventually
 from wire_client import WireClient, failure_of
@@ -136,6 +138,24 @@ class MetricsTest(unittest.TestCase):
         self.assertEqual(self.ours.value("process_start_time_seconds"),
                          scrape(self.stele.clients[0]).value("process_start_time_seconds"))
         self.assertLess(abs(self.ours.value("process_start_time_seconds") - time.time()), 600)
+
+
+class DocumentTest(unittest.TestCase):
+    def test_the_page_is_current(self):
+        directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        cluster = Cluster(SERVER, directory / "stele", members=1, flags=["--metrics=extensive"])
+        self.addCleanup(cluster.start().stop)
+        address = cluster.clients[0]
+        subprocess.run([pathlib.Path(SERVER).with_name("stele"), "--endpoints", address,
+                        "quota", "set", "--prefix=/a/", "--keys=1"],
+                       check=True, capture_output=True, timeout=PATIENCE_S)
+        eventually(lambda: "stele_quota_used" in scrape(address).families)
+        _, exposition = get(f"http://{address}/metrics")
+        current = metrics_document(DOCUMENT.read_text(encoding="utf-8"), exposition)
+        if "STELE_WRITE_DOCS" in os.environ:
+            DOCUMENT.write_text(current, encoding="utf-8")
+        self.assertEqual(DOCUMENT.read_text(encoding="utf-8"), current,
+                         "run this test with STELE_WRITE_DOCS=1 in the environment")
 
 
 class NewerMetricsTest(unittest.TestCase):
