@@ -15,7 +15,7 @@
 // Errors carry the server's exact text and gRPC code. `EndpointOf` tells who answered.
 //
 // Beside it: requests.h (what to get, put and delete), txn_builder.h, watcher.h and local_copy.h
-// (changes as they happen), session.h, lock.h and election.h. docs/client.md is the way in.
+// (changes as they happen), session.h, lock.h and election.h. docs/clients.md is the way in.
 //
 // Thread-safe. Requests and responses are the messages of proto/rpc.proto.
 #pragma once

@@ -1,5 +1,5 @@
 // One case of the suite: a short program with the answers it expects.
-// docs/testing/conformance.md describes the language.
+// docs/testing/simulation.md describes the language.
 #pragma once
 
 #include <array>

@@ -2,7 +2,7 @@
 // answer what it likes, but not crash, and what it checks (STELE_CHECK) must hold.
 //
 // libFuzzer runs a program with one target (libfuzzer_entry.cc); replay_test.cc runs the committed
-// inputs of all of them in every build. docs/testing/fuzzing.md.
+// inputs of all of them in every build. docs/testing/simulation.md.
 #pragma once
 
 #include <cstddef>

@@ -1,7 +1,7 @@
 // Every target in an ordinary build: with the committed inputs, so that what once was wrong stays
 // right, and with as many made of them as it takes to find what is easily found.
 //
-// STELE_FUZZ_RUNS and STELE_FUZZ_SEED ask for more and for others. docs/testing/fuzzing.md.
+// STELE_FUZZ_RUNS and STELE_FUZZ_SEED ask for more and for others. docs/testing/simulation.md.
 #include <cstdlib>
 #include <ostream>
 #include <string>

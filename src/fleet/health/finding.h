@@ -10,7 +10,7 @@ namespace stele::fleet {
 
 // The texts may quote records, so they must be made printable.
 struct Finding {
-  std::string kind;     // see docs/fleet/monitoring.md
+  std::string kind;     // see docs/fleet/fleet_reference.md
   std::string subject;  // a job, a host, a volume, an image or a domain
   std::string text;
   std::string fix;         // may be followed by lines of commands

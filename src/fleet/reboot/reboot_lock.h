@@ -1,5 +1,5 @@
 // A semaphore for each group of hosts, kept in the store without a lease, so that it survives the
-// holder's reboot. docs/fleet/reboot_lock.md has the rules.
+// holder's reboot. docs/fleet/host_updates.md has the rules.
 //
 // Calls block, and are thread-safe. After an error a change may still have taken effect; every call
 // can be repeated. InvalidArgument: a bad argument. NotFound: an unknown group.

@@ -1,4 +1,4 @@
-// Which spare the leader promotes, and which voter it replaces (docs/spares.md). Pure.
+// Which spare the leader promotes, and which voter it replaces (docs/membership.md). Pure.
 #pragma once
 
 #include <cstdint>

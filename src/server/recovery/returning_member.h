@@ -1,5 +1,5 @@
 // A member that a spare has replaced, or a pod that was scaled away, asks to be added under a new
-// ID (docs/spares.md). Its next start then continues as a repair does.
+// ID (docs/membership.md). Its next start then continues as a repair does.
 #pragma once
 
 #include <functional>

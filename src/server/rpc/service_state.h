@@ -1,4 +1,4 @@
-// Whether a member can serve its clients, and why not (docs/slow_disks.md#out-of-service).
+// Whether a member can serve its clients, and why not (docs/failures.md#out-of-service).
 #pragma once
 
 #include <cstdint>

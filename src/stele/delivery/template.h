@@ -1,4 +1,4 @@
-// Mustache templates over keys and services (docs/templates.md lists the tags).
+// Mustache templates over keys and services (docs/formats.md lists the tags).
 #pragma once
 
 #include <set>
