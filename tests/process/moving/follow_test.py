@@ -134,10 +134,11 @@ class CopyTest(RestoreCase):
 
     def test_a_lease_expires_only_in_the_source(self):
         source = self.etcd_cluster(1)
+        (member,) = self.follow(source)
         lease = source[0].call("Lease", "LeaseGrant", TTL=6).ID
         source[0].put(b"leased", lease=lease)
         with Repeater(lambda _: list(source[0].client.stream("Lease", "LeaseKeepAlive", ID=lease))):
-            (member,) = self.follow(source)
+            member.wait_until("copied the key", lambda: member.keys(serializable=True))
         end_all(source)
         self.await_problem([member], "cannot reach the source")
         self.assertEqual(failure_of(lambda: member.client.put(b"k")), REFUSED)
