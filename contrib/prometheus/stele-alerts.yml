@@ -1,5 +1,5 @@
 # Alert rules for a cluster of steled. The job's name must hold "stele" or "etcd"; all members of one
-# cluster share the label `job`. docs/status.md and docs/monitoring.md say what to do about them.
+# cluster share the label `job`. docs/findings.md and docs/monitoring.md say what to do.
 groups:
   - name: stele
     rules:
