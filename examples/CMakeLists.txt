@@ -1,4 +1,4 @@
-# Short programs that show the client library at work (docs/client.md). tests/client runs them.
+# Short programs that show the client library at work (docs/clients.md). tests/client runs them.
 foreach(example IN ITEMS leader_election reloading_config service_discovery)
   add_executable(stele_example_${example} ${example}.cc)
   target_link_libraries(stele_example_${example} PRIVATE stele::client)
