@@ -123,7 +123,7 @@ TEST_F(DnsAnswerTest, AnyFindsRecordsAtEveryNameThatHasSome) {
             Ask("_http._tcp.web.fleet.internal", LDNS_RR_TYPE_SRV));
 }
 
-// The differences that docs/fleet/discovery.md lists.
+// The differences that docs/internals/fleet.md lists.
 TEST_F(DnsAnswerTest, DoesNotShareTheSpecialCasesOfCoreDns) {
   catalog_.Apply(
       SnapshotOf({{"any/a", ServiceValue("10.0.0.1", 80)},
