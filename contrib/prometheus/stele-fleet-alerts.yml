@@ -1,4 +1,4 @@
-# Alerts for the fleet, from the agents' /metrics (docs/fleet/monitoring.md).
+# Alerts for the fleet, from the agents' /metrics (docs/fleet/fleet.md).
 groups:
   - name: stele-fleet
     rules:

@@ -1,4 +1,4 @@
-# All features together, under faults and operators' actions (docs/testing/drill.md).
+# All features together, under faults and operators' actions (docs/testing/testing.md).
 add_library(stele_clock_offset MODULE clock_offset.cc)
 target_link_libraries(stele_clock_offset PRIVATE stele_options)
 set_target_properties(stele_clock_offset PROPERTIES

@@ -1,5 +1,5 @@
 """Runs real processes with all features on, through a seeded series of faults and operators'
-actions, and checks the outcomes. Needs root. docs/testing/drill.md has the details."""
+actions, and checks the outcomes. Needs root. docs/testing/testing.md has the details."""
 
 import argparse
 import itertools

@@ -28,8 +28,8 @@ class DnsAnswerTest : public ::testing::Test {
                                {"loop", ServiceValue("loop.fleet.internal", 0)}}));
   }
 
-  Strings Ask(const std::string& name, ldns_rr_type type = LDNS_RR_TYPE_A,
-              uint64_t random = 0) const {
+  Words Ask(const std::string& name, ldns_rr_type type = LDNS_RR_TYPE_A,
+            uint64_t random = 0) const {
     return Describe(Answer(catalog_, {.wire = QueryFor(name, type), .random = random}).reply);
   }
 
@@ -123,7 +123,7 @@ TEST_F(DnsAnswerTest, AnyFindsRecordsAtEveryNameThatHasSome) {
             Ask("_http._tcp.web.fleet.internal", LDNS_RR_TYPE_SRV));
 }
 
-// The differences that docs/fleet/fleet_reference.md lists.
+// The differences that docs/internals/fleet.md lists.
 TEST_F(DnsAnswerTest, DoesNotShareTheSpecialCasesOfCoreDns) {
   catalog_.Apply(
       SnapshotOf({{"any/a", ServiceValue("10.0.0.1", 80)},

@@ -3,7 +3,7 @@ stele_test(stele_fleet_network_unit_test
           plan_test.cc
   LIBS stele_fleet_network stele_fleet_engine)
 
-# With real containers (docs/testing/fleet.md).
+# With real containers (docs/testing/testing.md).
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(run ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/network_test.py
         --programs ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})

@@ -1,4 +1,4 @@
-# With real containers (docs/testing/fleet.md). The full forms hold the promised times, so they run
+# With real containers (docs/testing/testing.md). The full forms hold the promised times, so they run
 # alone.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 

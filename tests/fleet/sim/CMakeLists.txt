@@ -1,4 +1,4 @@
-# The real agent and scheduler on simulated hosts; docs/testing/fleet.md.
+# The real agent and scheduler on simulated hosts; docs/testing/testing.md.
 stele_library(stele_fleet_sim
   SOURCES data_history.cc random_history.cc release_history.cc
           sim_host.cc sim_process.cc sim_store.cc world.cc
