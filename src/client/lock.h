@@ -8,7 +8,7 @@
 // The lock is lost when the session is: its lease runs out when this process is dead or cut off,
 // and somebody else goes on. Guard what must not happen twice with StillHeld.
 //
-// The keys are those of etcd's clients (docs/clients.md), so programs in other languages share it.
+// The keys are those of etcd's clients (docs/programs.md), so programs in other languages share it.
 // One thread at a time. The session must outlive the lock.
 #pragma once
 

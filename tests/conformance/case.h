@@ -1,5 +1,5 @@
 // One case of the suite: a short program with the answers it expects.
-// docs/testing/simulation.md describes the language.
+// tests/conformance/README.md describes the language.
 #pragma once
 
 #include <array>

@@ -1,4 +1,4 @@
-// Reads a Compose file as job requests. docs/fleet/compose.md lists the supported keys.
+// Reads a Compose file as job requests. docs/fleet/fleet_reference.md lists the supported keys.
 #pragma once
 
 #include <map>

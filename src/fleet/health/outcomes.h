@@ -1,5 +1,5 @@
 // Whether the purpose of a command is achieved, by what the agents have seen. The table in
-// docs/fleet/fleet.md gives the outcome of each command. Pure.
+// docs/internals/fleet.md gives the outcome of each command. Pure.
 #pragma once
 
 #include <map>

@@ -1,4 +1,4 @@
-// The records under kNetworkPrefix, decoded. docs/fleet/network.md has their JSON form.
+// The records under kNetworkPrefix, decoded. docs/fleet/fleet_records.md has their JSON form.
 #pragma once
 
 #include <cstdint>

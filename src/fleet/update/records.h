@@ -1,4 +1,4 @@
-// The records of host updates. docs/fleet/host_updates.md describes their format.
+// The records of host updates. docs/fleet/fleet_records.md describes their format.
 #pragma once
 
 #include <cstdint>

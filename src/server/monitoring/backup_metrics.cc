@@ -13,8 +13,8 @@ void AddBackupMetrics(const stelepb::BackupReport& report, Families* families) {
                   seconds(report.lag_ms()));
   families->Gauge("stele_backup_oldest_timestamp_seconds", "The oldest time that can be restored.",
                   seconds(report.oldest_time_ms()));
-  families->Gauge("stele_backup_gaps", "Periods after that time which cannot be restored.",
-                  report.gaps());
+  families->Gauge("stele_backup_gaps",
+                  "Periods within the archive's time span that cannot be restored.", report.gaps());
   families->Gauge("stele_backup_proven_timestamp_seconds",
                   "When the cluster last restored its archive as a test.",
                   seconds(report.proven_time_ms()));

@@ -23,7 +23,8 @@ void AddQuotaMetrics(const std::vector<stelepb::QuotaUse>& quotas, Families* fam
   families->Begin(prometheus::MetricType::Gauge, "stele_quota_used",
                   "What counts against a quota.");
   for (const stelepb::QuotaUse& quota : quotas) add_resources(quota, quota);
-  families->Begin(prometheus::MetricType::Gauge, "stele_quota_limit", "Its limit; 0 for none.");
+  families->Begin(prometheus::MetricType::Gauge, "stele_quota_limit",
+                  "The limit of a quota; 0 for none.");
   for (const stelepb::QuotaUse& quota : quotas) add_resources(quota, quota.limits());
   families->Begin(prometheus::MetricType::Counter, "stele_quota_exceeded_total",
                   "Requests to this member that exceeded a quota.");
