@@ -96,7 +96,7 @@ absl::Status OutputFile::Overwrite(const std::string& content) const {
   const off_t size = std::ssize(content);
   // A full disk must fail before the old content is touched.
   if (!file || (mode_ && fchmod(file.get(), *mode_) != 0) ||
-      (fallocate(file.get(), FALLOC_FL_SurroundingsIZE, 0, size) != 0 &&
+      (fallocate(file.get(), FALLOC_FL_KEEP_SIZE, 0, size) != 0 &&
        (errno == ENOSPC || errno == EDQUOT))) {
     return WriteFailure(path_, errno);
   }

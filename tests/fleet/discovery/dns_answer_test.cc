@@ -28,8 +28,8 @@ class DnsAnswerTest : public ::testing::Test {
                                {"loop", ServiceValue("loop.fleet.internal", 0)}}));
   }
 
-  Words Ask(const std::string& name, ldns_rr_type type = LDNS_RR_TYPE_A,
-            uint64_t random = 0) const {
+  Strings Ask(const std::string& name, ldns_rr_type type = LDNS_RR_TYPE_A,
+              uint64_t random = 0) const {
     return Describe(Answer(catalog_, {.wire = QueryFor(name, type), .random = random}).reply);
   }
 
