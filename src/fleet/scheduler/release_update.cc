@@ -242,7 +242,8 @@ class ReleaseUpdate {
       }
     } else if (from != nullptr && job->count == from->count && step.count &&
                *step.count < job->count && !pass_.RunsTask(step)) {
-      pass_.Put(step, Scale(*job, *step.count, std::nullopt, pass_.now).value_or(*job));
+      const absl::StatusOr<Job> scaled = Scale(*job, *step.count, std::nullopt, pass_.now);
+      if (scaled.ok()) pass_.Put(step, *scaled);
     }
   }
 
