@@ -29,3 +29,4 @@ jobs:
           restore-keys: ci-
       - run: ./dev lint --new
       - run: ./dev test
+      - run: ./dev test --long extended

@@ -164,6 +164,18 @@ class DevTest(unittest.TestCase):
         self.assertIn("its parts are: faults ", refused.stderr)
         self.assertEqual((refused.returncode, self.log.read_text()), (1, ""))
 
+    def test_the_extended_part_has_what_the_default_tier_leaves_out(self):
+        def selection(*words):
+            self.dev("test", *words, STELE_SKIP_BOOTSTRAP="1")
+            (call,) = self.calls("ctest")
+            return {option: value for option, value in zip(call, call[1:])
+                    if option in ("-R", "-E", "-L", "-LE")}
+
+        default = selection()
+        self.assertRegex("stele_drill_test.short", default["-E"])
+        self.assertEqual(selection("--long", "extended"), {"-LE": "^long$", "-R": default["-E"]})
+        self.assertEqual(selection("-R", "drill"), {"-LE": "^long$", "-R": "drill"})
+
     def test_lint_fails_without_the_history(self):
         done = self.dev("lint", "--new", STELE_SKIP_BOOTSTRAP="1")
         self.assertEqual(done.returncode, 1)

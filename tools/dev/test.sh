@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # ./dev test: builds everything and runs ctest. Sourced by ./dev.
 
-long_parts() { awk '!/^#/ { printf "%s ", $1 } END { print "core stalls asan tsan" }' tools/dev/long_parts.txt; }
+long_parts() { awk '!/^#/ { printf "%s ", $1 } END { print "core extended stalls asan tsan" }' tools/dev/long_parts.txt; }
 
 # long_part_options PART: ctest's options for that part, one a line.
 long_part_options() {
@@ -9,6 +9,8 @@ long_part_options() {
   awk -v part="$1" '!/^#/ { if ($1 == part) print "-R\n" $2; all = all (all ? "|" : "") $2 }
     END { if (part == "core") print "-E\n" all }' tools/dev/long_parts.txt
 }
+
+extended_tests() { echo "^($(grep -v '^#' tools/dev/extended_tests.txt | paste -sd'|'))"; }
 
 # bootstrap_long_tests [PART]
 bootstrap_long_tests() {
@@ -45,6 +47,8 @@ run_tests() {
           fail "the long tier has no part '$part'; its parts are: $(long_parts)"
         if [[ $part == stalls ]]; then
           tier=default runner=(with_stalls ctest)
+        elif [[ $part == extended ]]; then
+          tier=default arguments+=(-R "$(extended_tests)")
         elif [[ $part != ?san ]]; then
           mapfile -t -O "${#arguments[@]}" arguments < <(long_part_options "$part")
         fi
@@ -54,6 +58,11 @@ run_tests() {
       *) arguments+=("$1"); shift ;;
     esac
   done
+  # Whoever selects tests selects them from the extended ones too.
+  local selection=' (-[RELI]|--(tests|exclude|label)-regex|--rerun-failed)'
+  if [[ $tier == default && -z $part && ! " ${arguments[*]}" =~ $selection ]]; then
+    arguments+=(-E "$(extended_tests)")
+  fi
   bootstrap_with_references
   bootstrap_engine
   if [[ $part == ?san ]]; then
