@@ -11,9 +11,11 @@ endif()
 stele_python_test(stele_drill_test drill.py TIMEOUT 1500 WEIGHT 2
   SHORT_ARGS --actions kill,partition,kill_all,restore_after_total_loss ARGS ${arguments})
 
-stele_python_test(stele_drill_upgrade_test drill.py TIMEOUT 900 WEIGHT 4 LONG
-  ARGS ${arguments} --previous ${CMAKE_SOURCE_DIR}/build/long/release-bc4dd26e/steled
-       --actions kill,upgrade,partition,upgrade,restore_after_total_loss)
+foreach(release b782ad44 bc4dd26e)
+  stele_python_test(stele_drill_upgrade_${release}_test drill.py TIMEOUT 900 WEIGHT 4 LONG
+    ARGS ${arguments} --previous ${CMAKE_SOURCE_DIR}/build/long/release-${release}/steled
+         --actions kill,upgrade,partition,upgrade,restore_after_total_loss)
+endforeach()
 
 set(parts 4)
 foreach(part RANGE 1 ${parts})

@@ -28,8 +28,9 @@ function(stele_python_test name script)
 endfunction()
 
 # From tools/references/build_release.
-set(last_release ${CMAKE_SOURCE_DIR}/build/long/release-1c18fb1/steled)
-set(previous_release ${CMAKE_SOURCE_DIR}/build/long/release-44ed22e/steled)
+set(release_0_2 ${CMAKE_SOURCE_DIR}/build/long/release-1c18fb1/steled)
+set(release_0_3 ${CMAKE_SOURCE_DIR}/build/long/release-44ed22e/steled)
+set(last_release ${CMAKE_SOURCE_DIR}/build/long/release-b782ad44/steled)
 
 add_subdirectory(harness)
 add_subdirectory(faults)

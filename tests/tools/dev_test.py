@@ -30,7 +30,9 @@ FAKES = {
              'touch build/release/build.ninja\n'
              'echo "STELE_PROGRAMS_ONLY:BOOL=${3#*=}" > build/release/CMakeCache.txt',
     "ninja": 'echo "$NINJA_SAYS"',
-    "ctest": 'echo "path $PATH" >> "$CALLS"',
+    "ctest": 'echo "path $PATH" >> "$CALLS"\n'
+             '[ -z "$STATUS" ] || \n'
+             'echo "<s><testcase status=\\"$STATUS\\"/></s>" >build/release/test-report.xml',
     "../build/release/bin/steled": "exec sleep 30",
     # Healthy once all members have started.
     "../build/release/bin/stele": '[ "$(grep -c ^steled "$CALLS")" -ge "$MEMBERS" ]',
@@ -175,6 +177,27 @@ class DevTest(unittest.TestCase):
         self.assertRegex("stele_drill_test.short", default["-E"])
         self.assertEqual(selection("--long", "extended"), {"-LE": "^long$", "-R": default["-E"]})
         self.assertEqual(selection("-R", "drill"), {"-LE": "^long$", "-R": "drill"})
+
+    def test_the_long_tier_resumes_and_writes_a_table(self):
+        git = self.tree / "fakes/git"
+        git.write_text('#!/bin/sh\ncase $1 in rev-parse) echo "$HEAD";;\n'
+                       'diff) [ "$3" = HEAD ] || [ "$3" = "$HEAD" ];; esac\n')
+        git.chmod(0o755)
+        with open(self.tree / "tools/dev/test.sh", "a", encoding="ascii") as script:
+            script.write("long_parts() { echo faults links; }\n")
+
+        def run(*part, head, status):
+            done = self.dev("test", "--long", *part, STELE_SKIP_BOOTSTRAP="1", HEAD=head,
+                            STATUS=status)
+            return done.returncode, len(self.calls("ctest")), done.stdout.splitlines()[-1]
+
+        self.assertEqual(run("links", head="a", status="run"), (0, 1, "1 passed, 0 failed"))
+        self.assertEqual(run(head="a", status="fail"), (1, 1, "1 passed, 1 failed"))
+        rows = (self.tree / "build/long/results.tsv").read_text().splitlines()
+        self.assertEqual([row.split()[:3] for row in rows[1:]],
+                         [["links", "a", "passed"], ["faults", "a", "failed"]])
+        self.assertEqual(run(head="a", status="run"), (0, 1, "2 passed, 0 failed"))
+        self.assertEqual(run(head="b", status="run"), (0, 2, "2 passed, 0 failed"))
 
     def test_lint_fails_without_the_history(self):
         done = self.dev("lint", "--new", STELE_SKIP_BOOTSTRAP="1")

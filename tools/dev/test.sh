@@ -1,7 +1,9 @@
 # shellcheck shell=bash
 # ./dev test: builds everything and runs ctest. Sourced by ./dev.
 
-long_parts() { awk '!/^#/ { printf "%s ", $1 } END { print "core extended stalls asan tsan" }' tools/dev/long_parts.txt; }
+long_parts() {
+  echo "$(awk '!/^#/ { printf "%s ", $1 }' tools/dev/long_parts.txt)core default extended stalls asan tsan"
+}
 
 # long_part_options PART: ctest's options for that part, one a line.
 long_part_options() {
@@ -47,6 +49,8 @@ run_tests() {
           fail "the long tier has no part '$part'; its parts are: $(long_parts)"
         if [[ $part == stalls ]]; then
           tier=default runner=(with_stalls ctest)
+        elif [[ $part == default ]]; then
+          tier=default part=
         elif [[ $part == extended ]]; then
           tier=default arguments+=(-R "$(extended_tests)")
         elif [[ $part != ?san ]]; then

@@ -12,7 +12,7 @@ stele_python_test(stele_archive_lineage_test lineage_test.py TIMEOUT 400
   SHORT_ARGS CopiesTest KeysTest.test_an_early_point_gets_the_newest_settings
     KeysTest.test_a_wrong_copy_of_the_key_is_no_reason_for_a_new_archive
     FormerArchiveTest.test_it_gets_the_last_writes LostHistoryTest
-  ARGS --clock-library $<TARGET_FILE:stele_clock_offset> --release ${previous_release})
+  ARGS --clock-library $<TARGET_FILE:stele_clock_offset> --release ${release_0_3})
 stele_python_test(stele_archive_proof_test proof_test.py TIMEOUT 400
   SHORT_ARGS ProofTest CredentialsTest)
 stele_python_test(stele_archive_total_loss_test total_loss_test.py TIMEOUT 600 WEIGHT 2

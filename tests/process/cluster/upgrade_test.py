@@ -44,24 +44,47 @@ class Writers:
             thread.join()
 
 
-class UpgradeTest(MembersTest):
+class UpgradeCase(MembersTest):
     def expect_all(self, member, keys):
         response = member.call("kv/range", key=b64("old/"), range_end=b64("old0"))
         self.assertEqual(keys - {kv["key"] for kv in response["kvs"] if kv["value"] == kv["key"]},
                          set())
 
+    def roll(self, members, writers, binary):
+        for member in members:
+            writers.wait_for_more(member)
+            member.stop()
+            writers.wait_for_more(member)
+            member.binary = binary
+            start_all([member])
+        writers.wait_for_more(members[0])
+
+
+class GoingBackTest(UpgradeCase):
+    def test_members_return_one_at_a_time_after_a_compaction(self):
+        members = self.bootstrap(3, EARLY_SNAPSHOTS, RELEASE)
+        writers = Writers(members)
+        self.addCleanup(writers.stop)
+        self.roll(members, writers, self.server)
+        for number in range(100):
+            value = b64(f"{number:10000}")
+            revision = members[0].call("kv/put", key=b64("same"), value=value)["header"]["revision"]
+        members[0].call("kv/compaction", revision=revision, physical=True)
+        self.roll(members, writers, RELEASE)
+        writers.stop()
+        for member in members:
+            self.expect_all(member, writers.acknowledged)
+            self.assertEqual(member.call("kv/range", key=b64("same"))["kvs"][0]["value"], value)
+            self.assertNotRegex(member.log_path.read_text(), "quarantine|history conflict")
+
+
+class UpgradeTest(UpgradeCase):
     def upgrade(self, flags, leader_first):
         members = self.bootstrap(3, flags, RELEASE)
         members.sort(key=lambda member: member.leads() != leader_first)
         writers = Writers(members)
         self.addCleanup(writers.stop)
-        for member in members:
-            writers.wait_for_more(member)
-            member.stop()
-            writers.wait_for_more(member)
-            member.binary = self.server
-            start_all([member])
-        writers.wait_for_more(members[0])
+        self.roll(members, writers, self.server)
         writers.stop()
         for member in members:
             self.expect_all(member, writers.acknowledged)

@@ -11,7 +11,7 @@ stele_python_test(stele_tls_rotation_test tls_rotation_test.py TIMEOUT 600 WEIGH
 stele_python_test(stele_client_certificates_test client_certificates_test.py TIMEOUT 300 SHARDS 2)
 stele_python_test(stele_following_test following_test.py TIMEOUT 300)
 stele_python_test(stele_certificate_upgrade_test certificate_upgrade_test.py TIMEOUT 300 LONG
-  ARGS ${previous_release})
+  ARGS ${release_0_3})
 stele_python_test(stele_join_test join_test.py TIMEOUT 900 SHARDS 3 SHORT_SCALE 0.25)
 stele_python_test(stele_secure_start_test secure_start_test.py TIMEOUT 600 SHARDS 2)
 stele_python_test(stele_adoption_test adoption_test.py TIMEOUT 600 SHARDS 2)
