@@ -27,8 +27,9 @@ bool BoundProposals::TakeReturned(std::uint64_t request_id, raft::Term term) {
 std::vector<raft::Payload> BoundProposals::OnCommitted(std::span<const raft::Entry> entries) {
   const raft::EntryId before = std::exchange(last_, entries.back().id);
   const bool has_gap = entries.front().id.index != before.index.Next();
-  if (has_gap && !raft::Planted(mutation_, raft::Mutation::kRepeatsPastSnapshot))
+  if (has_gap && !raft::Planted(mutation_, raft::Mutation::kRepeatsPastSnapshot)) {
     proposals_.clear();
+  }
   for (const raft::Entry& entry : entries) {
     if (proposals_.empty()) return {};
     if (entry.type == raft::EntryType::kNormal) proposals_.erase(RequestIdOf(entry.data.view()));

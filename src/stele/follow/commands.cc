@@ -154,8 +154,8 @@ class PromoteCommand {
     // The API does not tell whether the source has that flag.
     std::fputs(
         "Automatic compaction ends with the source. If it has --auto-compaction-retention, "
-        "give the members here that flag and its mode too, or the history grows until the quota is "
-        "full.\n",
+        "check that the members here have that flag and its mode too. Otherwise the history grows "
+        "until the quota is full.\n",
         stderr);
     return absl::OkStatus();
   }

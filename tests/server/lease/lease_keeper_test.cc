@@ -177,7 +177,7 @@ TEST_F(LeaseKeeperTest, LeasesThatEndTogetherDieABatchAtATime) {
   BecomeLeader(4);
   for (std::size_t id = 1; id <= 3 * batch; ++id) Grant(static_cast<std::int64_t>(id), 10);
   Pass(absl::Seconds(10));
-  EXPECT_EQ(proposer_.commands.size(), batch);
+  ASSERT_EQ(proposer_.commands.size(), batch);
   Revoked(proposer_.commands[0].lease_revoke().id());
   EXPECT_EQ(proposer_.commands.size(), batch);
   Pass(LeaseKeeper::Options().expiry_interval);
