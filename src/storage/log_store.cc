@@ -32,8 +32,9 @@ struct LogStore::State {
   // The hard state as it goes to disk.
   HardState HardStateToWrite() const {
     HardState hard_state = contents.summary().hard_state;
-    if (raft::Planted(options.mutation, raft::Mutation::kVoteForgotten))
+    if (raft::Planted(options.mutation, raft::Mutation::kVoteForgotten)) {
       hard_state.vote = raft::kNoNode;
+    }
     return hard_state;
   }
 

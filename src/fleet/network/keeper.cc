@@ -147,8 +147,9 @@ absl::Status Keeper::Converge(const View& view, bool thorough) {
   if (step.must_withdraw) Withdraw();
   if (!step.problem.empty()) {
     // A host that was told to encrypt must not go on without.
-    if (options_.from_flags.mode == Mode::kWireguard)
+    if (options_.from_flags.mode == Mode::kWireguard) {
       devices_.RemoveTunnel(Mode::kVxlan).IgnoreError();
+    }
     if (plan_) firewall_.Apply(*plan_, false).IgnoreError();
     return absl::FailedPreconditionError(step.problem);
   }

@@ -295,8 +295,9 @@ class Planner {
     for (const Instance& each : service.instances) {
       const int rank = each.is_ready ? 1 + each.is_local : 0;
       for (const Port& port : each.endpoint->ports) {
-        if (IsIngressPort(port))
+        if (IsIngressPort(port)) {
           choices[HostPortOf(port)].Offer(rank, {each.address, port.container});
+        }
       }
     }
     std::map<HostPort, Choice> direct;

@@ -83,8 +83,9 @@ MemberState AskMember(const client::Caller& caller, const std::string& endpoint)
 bool HasQuorum(const client::Caller& caller) {
   const absl::Status read =
       caller.client->Range(client::GetOf(client::KeyRange::One("health")), caller.options).status();
-  if (!absl::IsPermissionDenied(read)) return read.ok();
-  // The key's permission may be checked before the read. Every user may list the members.
+  if (!absl::IsPermissionDenied(read) && !absl::IsResourceExhausted(read)) return read.ok();
+  // A missing permission or a full disk fails this read before the quorum is asked. Every user may
+  // list the members.
   return caller.client->MemberList(/*linearizable=*/true, caller.options).ok();
 }
 

@@ -297,6 +297,7 @@ class SlowTest(FixCase):
         self.assertFalse(all(put_noise(self.first) for _ in range(900)))
         self.first.wait_until("was unhealthy", lambda: not self.first.is_healthy())
         self.assertNotEqual(self.shell("stele endpoint health").returncode, 0)
+        self.assertEqual(self.shell("stele status").returncode, 1, "it still has a quorum")
         for path in "/readyz", "/health?exclude=NOSPACE":
             self.assertEqual(self.first.client.request("GET", path).status, 200)
         self.follow(self.await_fix("disk-full"))
