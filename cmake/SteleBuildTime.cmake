@@ -28,14 +28,31 @@ function(stele_unity_group first)
   set_source_files_properties(${ARGV} PROPERTIES UNITY_GROUP ${group})
 endfunction()
 
-# stele_optimize(LEVEL target...): compiles the targets at -O<LEVEL> in the release, asan and tsan
-# builds. Use no level below 1 for code in steled: the linker keeps one copy of each template, and
-# could choose the unoptimised one for the hot path. In the quick build, level 0 means cold.
+# stele_cold(target...): the quick build does not optimise these targets. All others are hot: code
+# that runs for each read, write, lease renewal or watch event, or that works through the whole store.
+function(stele_cold)
+  set_target_properties(${ARGN} PROPERTIES STELE_COLD ON)
+endfunction()
+
+# stele_split(TARGET hot|cold file...): names the hot files of a cold target, or the reverse.
+function(stele_split target)
+  set_property(TARGET ${target} PROPERTY STELE_SPLIT ${ARGN})
+  set_property(GLOBAL APPEND PROPERTY STELE_SPLIT_TARGETS ${target})
+endfunction()
+
+# stele_optimize(LEVEL [COLD] target...): compiles the targets at -O<LEVEL> in place of -O2. COLD
+# also makes them cold, as level 0 does. Use no level below 1 for code in steled: the linker keeps one
+# copy of each template, and could choose the unoptimised one for the hot path.
 function(stele_optimize level)
+  cmake_parse_arguments(ARG "COLD" "" "" ${ARGN})
+  if(ARG_COLD OR level EQUAL 0)
+    stele_cold(${ARG_UNPARSED_ARGUMENTS})
+  endif()
   if(STELE_IS_QUICK AND level EQUAL 0)
-    stele_cold(${ARGN})
-  elseif(CMAKE_CXX_FLAGS MATCHES "-O2" OR (STELE_SANITIZE AND NOT STELE_FUZZ AND level EQUAL 0))
-    foreach(target ${ARGN})
+    return()
+  endif()
+  if(CMAKE_CXX_FLAGS MATCHES "-O2" OR (STELE_SANITIZE AND NOT STELE_FUZZ AND level EQUAL 0))
+    foreach(target ${ARG_UNPARSED_ARGUMENTS})
       target_compile_options(${target} PRIVATE -O${level})
       # -O2 implies these in newer compilers, and all users of its precompiled header need them.
       if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13

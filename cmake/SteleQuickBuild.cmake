@@ -1,6 +1,6 @@
 # The quick build: g++ optimises the hot code, and clang compiles the cold code without optimisation.
-# cmake/quick/parts.cmake says which is which, and docs/testing/building.md explains the design.
-option(STELE_QUICK_BUILD "Optimise only the hot code; the preset release" OFF)
+# Each folder's CMakeLists.txt says which is which, and docs/testing/building.md explains the design.
+option(STELE_QUICK_BUILD "Optimise only the hot code; the preset quick" OFF)
 set(STELE_IS_QUICK OFF)
 if(NOT STELE_QUICK_BUILD OR STELE_CLIENT_ONLY)
   return()
@@ -25,15 +25,6 @@ set(CMAKE_CXX_LINKER_LAUNCHER ${STELE_QUICK_DIR}/link)
 add_compile_options(-g0 -pthread)
 include(${STELE_QUICK_DIR}/units.cmake)
 
-# stele_cold(target...): marks those of the targets that this configuration has.
-function(stele_cold)
-  foreach(target ${ARGN})
-    if(TARGET ${target})
-      set_target_properties(${target} PROPERTIES STELE_COLD ON)
-    endif()
-  endforeach()
-endfunction()
-
 # Makes the library NAME from some files of TARGET, with the same dependencies.
 function(stele_derive_library name target)
   add_library(${name} STATIC EXCLUDE_FROM_ALL ${ARGN})
@@ -42,10 +33,12 @@ function(stele_derive_library name target)
   target_link_libraries(${name} PRIVATE ${target})
 endfunction()
 
-# stele_split(TARGET hot|cold file...): moves files into the library TARGET_hot or TARGET_cold.
-function(stele_split target kind)
+# Moves the files that stele_split() has named into the library TARGET_hot or TARGET_cold.
+function(stele_move_split_files target kind)
   stele_derive_library(${target}_${kind} ${target} ${ARGN})
-  stele_cold(${target}_cold)
+  if(kind STREQUAL cold)
+    stele_cold(${target}_cold)
+  endif()
   get_target_property(sources ${target} SOURCES)
   list(REMOVE_ITEM sources ${ARGN})
   set_property(TARGET ${target} PROPERTY SOURCES ${sources})
@@ -110,6 +103,11 @@ endfunction()
 
 # Runs when all other targets are defined.
 function(stele_finish_quick_build)
+  get_property(split_targets GLOBAL PROPERTY STELE_SPLIT_TARGETS)
+  foreach(target ${split_targets})
+    get_target_property(split ${target} STELE_SPLIT)
+    stele_move_split_files(${target} ${split})
+  endforeach()
   include(${STELE_QUICK_DIR}/parts.cmake)
   set(targets)
   stele_collect_targets(${PROJECT_SOURCE_DIR})

@@ -1,52 +1,12 @@
-# What the quick build does not optimise, its joint units and its precompiled headers.
-# Targets that stele_optimize() sets to level 0 are cold too. Everything else is hot.
-#
-# Code is hot if it runs for each read, write, lease renewal or watch event, or if it works through
-# the whole store.
+# The joint units and the precompiled headers of the quick build.
 
-# The server.
-stele_cold(stele_archive stele_archive_proto stele_backup_state stele_base
-  stele_cluster_proto stele_curl stele_findings stele_text
-  stele_enrolment stele_etcd_proto stele_flags stele_follow stele_maintenance stele_member
-  stele_membership stele_monitoring stele_pki stele_recovery stele_server_backup stele_text_files
-  stele_start steled)
-stele_split(stele_archive hot audit.cc replay.cc segment_reader.cc)
-stele_split(stele_follow hot forwarded_call.cc forwarder.cc view_waits.cc)
-stele_split(stele_member hot committed_log.cc current_store.cc replay_log.cc)
-stele_split(stele_api cold alarm.cc auth.cc auth_roles.cc client_methods.cc cluster.cc health.cc
-  history_methods.cc inspect_methods.cc maintenance.cc member_rules.cc reflection.cc
-  setting_methods.cc snapshot.cc)
-stele_split(stele_etcd_data cold etcd_members.cc)
-stele_split(stele_node cold backup.cc client_services.cc cluster_join.cc pod_watch.cc
-  conflict_watch.cc etcd_import.cc following.cc join_port.cc latency_monitor.cc leadership.cc
-  listeners.cc maintenance.cc node.cc replacer.cc security.cc service_monitor.cc
-  start_phases.cc)
-stele_split(stele_peer cold admission.cc admission_desk.cc etcd_probe.cc former_transport.cc
-  history_conflict.cc import_service.cc local_address.cc snapshot_files.cc snapshot_receiver.cc
-  snapshot_sender.cc)
-stele_split(stele_tls cold cipher_suites.cc pem_files.cc self_signed.cc shared_authority.cc
-  tls_context.cc watched_files.cc)
-set(messages backup boot follow health reflection reflection_v1alpha setting stele)
-list(TRANSFORM messages REPLACE .+ ${STELE_GEN_DIR}/proto/\\0.pb.cc)
-stele_split(stele_proto cold ${messages})
 install(TARGETS stele_proto_cold EXPORT SteleTargets ARCHIVE COMPONENT library)
 
-# The command line.
-stele_cold(stele stele_checks stele_cli stele_client stele_cluster_stubs stele_command
-  stele_discovery stele_extensions stele_history_plans stele_http stele_json_fields stele_offline
-  stele_records stele_system stele_values)
-
 if(STELE_FLEET)
-  stele_cold(stele-agent stele_fleet_engine stele_fleet_model stele_fleet_runtime
-    stele_fleet_scheduler stele_fleet_store)
   # The agent and the fleet's simulator plan all the time, and the command line only once.
   stele_hot_copies(stele_fleet_agent stele_fleet_model stele_fleet_scheduler stele_fleet_store
     stele_json_fields)
 endif()
-
-# Parts of the tests that mostly wait, or only read flags.
-stele_cold(stele_conformance_parts stele_process_harness stele_sim stele_sim_full
-  stele_sim_recovery)
 
 # Libraries that use the same headers and templates. If two parts of a unit define the same local
 # name, rename it or take one of them out. A program that needs one part links the whole unit.

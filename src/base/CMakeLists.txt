@@ -4,6 +4,7 @@ stele_library(stele_base
           certificate_chain.cc dns_srv.cc file_replacement.cc pem_text.cc spawn.cc tls_alert.cc
   LIBS absl::status absl::statusor absl::strings absl::time fmt::fmt Threads::Threads OpenSSL::SSL
        absl::cleanup resolv)
+stele_cold(stele_base)
 
 stele_library(stele_version SOURCES version.cc)
 set_target_properties(stele_version PROPERTIES EXCLUDE_FROM_ALL TRUE)

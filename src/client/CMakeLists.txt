@@ -7,6 +7,7 @@ stele_library(stele_client
           blocking_connection.cc tls_files.cc tls_host_name.cc tls_system_authorities.cc
           call_attempts.cc endpoint_probe.cc watch_monitor.cc watch_progress.cc
   LIBS stele_base stele_grpc_stubs absl::status absl::statusor absl::strings absl::synchronization absl::time)
+stele_cold(stele_client)
 stele_unity_group(watcher.cc)
 
 # Other projects include these as <stele/NAME.h>. The second list is what those headers include.

@@ -4,7 +4,7 @@ stele_library(stele_command
           grants.cc json_message.cc listing.cc password_prompt.cc printer.cc printer_fields.cc
           printer_json.cc printer_simple.cc progress.cc rows.cc runner.cc session.cc stele_calls.cc
   LIBS stele_client stele_json_fields stele_pki stele_text absl::cleanup)
-stele_optimize(1 stele_command)
+stele_optimize(1 COLD stele_command)
 
 stele_library(stele_join_calls SOURCES join_calls.cc LIBS stele_client stele_cluster_stubs stele_pki)
 stele_optimize(0 stele_join_calls)

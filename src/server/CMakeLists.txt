@@ -25,6 +25,7 @@ add_subdirectory(follow)
 add_subdirectory(node)
 
 add_executable(steled main.cc)
+stele_cold(steled)
 target_link_libraries(steled PRIVATE stele_node)
 if(NOT STELE_SANITIZE)
   # Blocks that one thread takes and another gives back cost glibc's allocator a fifth of a put.

@@ -44,7 +44,7 @@ stele_library(stele_conformance_parts
 stele_unity_group(case_runner.cc report.cc watch_programs.cc)
 stele_unity_group(http_steps.cc http_check.cc program_generator.cc)
 stele_unity_group(watch_driver.cc watch_program.cc)
-stele_optimize(1 stele_conformance_parts)
+stele_optimize(1 COLD stele_conformance_parts)
 target_link_libraries(stele_conformance_parts PRIVATE stele_test_paths)
 
 add_executable(stele-conformance main.cc)

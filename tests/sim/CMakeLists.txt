@@ -39,7 +39,7 @@ stele_library(stele_sim_world
   LIBS stele_sim_file_system stele_lease absl::any_invocable absl::strings absl::str_format
        Threads::Threads)
 add_executable(stele_sim stele_sim.cc)
-stele_optimize(1 stele_sim)
+stele_optimize(1 COLD stele_sim)
 target_link_libraries(stele_sim PRIVATE stele_sim_world CLI11::CLI11)
 stele_test(stele_sim_test OPTIMIZED
   SOURCES conf_ledger_test.cc follower_loop_test.cc world_test.cc

@@ -3,4 +3,4 @@ pkg_check_modules(HTTPLIB REQUIRED IMPORTED_TARGET cpp-httplib>=0.11)
 stele_library(stele_http
   SOURCES connection.cc exchange.cc server.cc server_tls.cc
   LIBS stele_base absl::synchronization PkgConfig::HTTPLIB)
-stele_optimize(1 stele_http)
+stele_optimize(1 COLD stele_http)

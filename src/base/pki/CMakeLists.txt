@@ -3,4 +3,4 @@ stele_library(stele_pki
   SOURCES address.cc authorities.cc certificate.cc client_files.cc join_client.cc key_pair.cc
           private_file.cc token.cc
   LIBS stele_base stele_cluster_proto stele_text_files OpenSSL::Crypto)
-stele_optimize(1 stele_pki)
+stele_optimize(1 COLD stele_pki)

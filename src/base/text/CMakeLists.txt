@@ -6,13 +6,13 @@ stele_library(stele_text
 stele_library(stele_json_fields
   SOURCES json_fields.cc
   LIBS absl::time nlohmann_json::nlohmann_json)
-stele_optimize(1 stele_text stele_json_fields)
+stele_optimize(1 COLD stele_text stele_json_fields)
 
 stele_library(stele_text_files
   SOURCES env_file.cc report.cc substitution.cc text_file.cc yaml_input.cc yaml_pitfalls.cc
           yaml_tree.cc properties_file.cc
   LIBS stele_text yaml-cpp nlohmann_json::nlohmann_json)
-stele_optimize(1 stele_text_files)
+stele_optimize(1 COLD stele_text_files)
 
 # Only the headers of toml++ are used, because Debian has no archive of it for the static programs.
 find_path(TOML_INCLUDE_DIR toml++/toml.h REQUIRED)

@@ -8,5 +8,5 @@ target_link_libraries(stele-agent PRIVATE stele_command stele_fleet_dns stele_fl
                       stele_fleet_images stele_fleet_orderer stele_version)
 add_dependencies(stele-agent stele-fence)
 stele_unity(stele-agent)
-stele_optimize(1 stele-agent)
+stele_optimize(1 COLD stele-agent)
 install(TARGETS stele-agent COMPONENT agent)

@@ -4,4 +4,4 @@ stele_library(stele_fleet_scheduler
           succession.cc data_relations.cc handover.cc release_pass.cc release_revert.cc
           release_start.cc release_update.cc releases.cc saved_jobs.cc
   LIBS stele_fleet_store absl::flat_hash_map)
-stele_optimize(1 stele_fleet_scheduler)
+stele_optimize(1 COLD stele_fleet_scheduler)

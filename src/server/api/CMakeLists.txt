@@ -5,6 +5,9 @@ stele_library(stele_api
           maintenance.cc member_rules.cc method_rows.cc observe.cc propose.cc queue_entry.cc
           queue_wait.cc quota.cc range_stream.cc reflection.cc service_gate.cc setting_methods.cc snapshot.cc validate.cc
   LIBS stele_audit stele_auth stele_backup stele_member stele_quota stele_raft)
+stele_split(stele_api cold alarm.cc auth.cc auth_roles.cc client_methods.cc cluster.cc health.cc
+  history_methods.cc inspect_methods.cc maintenance.cc member_rules.cc reflection.cc
+  setting_methods.cc snapshot.cc)
 stele_unity_group(auth.cc delete_limit.cc)
 stele_unity_group(election.cc reflection.cc)
 stele_unity_group(lock.cc)

@@ -4,4 +4,4 @@ stele_library(stele_enrolment
           adoption.cc first_start.cc former_flags.cc join_calls.cc obtain_authorities.cc protection.cc
           rotation.cc secure_start.cc used_directory.cc
   LIBS stele_pki stele_start)
-stele_optimize(1 stele_enrolment)
+stele_optimize(1 COLD stele_enrolment)

@@ -6,4 +6,4 @@ stele_library(stele_flags
           tls_options.cc adjusted_values.cc srv_discovery.cc unknown_keys.cc yaml_text.cc
   LIBS stele_api stele_maintenance stele_pki stele_text stele_tls yaml-cpp)
 stele_unity_group(feature_gates.cc tls_options.cc)
-stele_optimize(1 stele_flags)
+stele_optimize(1 COLD stele_flags)

@@ -8,6 +8,7 @@ stele_library(stele_follow
           source_rules.cc source_watch.cc users_check.cc
           etcd_copy.cc grpc_source.cc snapshot_download.cc source_link.cc store_copy.cc
   LIBS stele_archive stele_backup_state stele_curl stele_enrolment stele_text_files)
+stele_split(stele_follow hot forwarded_call.cc forwarder.cc view_waits.cc)
 stele_unity_group(forwarder.cc forwarded_call.cc follow_method.cc switch_rules.cc view_waits.cc)
 stele_unity_group(grpc_source.cc etcd_copy.cc snapshot_download.cc source_link.cc store_copy.cc)
-stele_optimize(1 stele_follow)
+stele_optimize(1 COLD stele_follow)

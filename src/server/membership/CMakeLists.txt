@@ -2,3 +2,4 @@
 stele_library(stele_membership
   SOURCES cluster_settings.cc membership.cc spares.cc
   LIBS stele_front stele_pki stele_replication)
+stele_cold(stele_membership)

@@ -5,3 +5,6 @@ stele_library(stele_peer
           history_conflict.cc history_guard.cc peer_dialer.cc peer_gate.cc peer_link.cc peer_service.cc peer_transport.cc
           snapshot_files.cc snapshot_receiver.cc snapshot_sender.cc
   LIBS stele_front stele_lease stele_maintenance stele_replication stele_tls)
+stele_split(stele_peer cold admission.cc admission_desk.cc etcd_probe.cc former_transport.cc
+  history_conflict.cc import_service.cc local_address.cc snapshot_files.cc snapshot_receiver.cc
+  snapshot_sender.cc)

@@ -6,4 +6,4 @@ stele_library(stele_recovery
           returning_member.cc ignored_flags.cc
   LIBS stele_flags stele_member stele_peer)
 stele_unity_group(replace_self.cc wal_location.cc)
-stele_optimize(1 stele_recovery)
+stele_optimize(1 COLD stele_recovery)

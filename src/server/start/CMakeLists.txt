@@ -2,4 +2,4 @@
 stele_library(stele_start
   SOURCES bootstrapper.cc data_guard.cc obstacle.cc peer_report.cc start_plan.cc
   LIBS stele_recovery)
-stele_optimize(1 stele_start)
+stele_optimize(1 COLD stele_start)

@@ -6,4 +6,6 @@ stele_library(stele_tls
   LIBS
     stele_base stele_pki absl::cleanup absl::status absl::statusor absl::strings absl::time fmt::fmt spdlog::spdlog
     OpenSSL::SSL Threads::Threads)
+stele_split(stele_tls cold cipher_suites.cc pem_files.cc self_signed.cc shared_authority.cc
+  tls_context.cc watched_files.cc)
 stele_unity_group(self_signed.cc)

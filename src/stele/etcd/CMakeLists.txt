@@ -9,4 +9,4 @@ stele_library(stele_cli
 stele_unity_group(commands_check.cc commands_lease.cc commands_user.cc commands_watch.cc printer_auth.cc)
 stele_unity_group(commands_kv.cc commands_role.cc)
 stele_unity_group(commands_member.cc)
-stele_optimize(1 stele_cli)
+stele_optimize(1 COLD stele_cli)

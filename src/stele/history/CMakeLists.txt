@@ -2,7 +2,7 @@
 stele_library(stele_history_plans
   SOURCES batches.cc change_plan.cc key_diff.cc point.cc undo_plan.cc
   LIBS stele_command)
-stele_optimize(1 stele_history_plans)
+stele_optimize(1 COLD stele_history_plans)
 
 # The commands that show, compare, undo and edit configuration.
 find_path(DTL_INCLUDE_DIR dtl/dtl.hpp REQUIRED)

@@ -2,7 +2,7 @@
 stele_library(stele_values
   SOURCES json_text.cc kubernetes.cc schema.cc secrets.cc view.cc yaml_text.cc
   LIBS stele_text nlohmann_json::nlohmann_json protobuf::libprotobuf)
-stele_optimize(1 stele_values)
+stele_optimize(1 COLD stele_values)
 
 # The field names of Kubernetes' built-in kinds, if its .proto files are on this machine.
 set(STELE_KUBERNETES_API "" CACHE PATH "A directory that has k8s.io/api with its .proto files")

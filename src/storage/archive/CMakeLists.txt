@@ -10,3 +10,5 @@ stele_library(stele_archive
           access.cc losses.cc succession.cc
   LIBS stele_archive_proto stele_member stele_text_files PkgConfig::EXPAT PkgConfig::ZSTD
        stele_curl stele_pki)
+stele_cold(stele_archive)
+stele_split(stele_archive hot audit.cc replay.cc segment_reader.cc)

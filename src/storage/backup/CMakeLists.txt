@@ -7,3 +7,4 @@ stele_library(stele_backup
 stele_library(stele_backup_state
   SOURCES backup_env.cc backup_state.cc etcd_snapshot_source.cc
   LIBS stele_backup stele_engine_rocks stele_etcd_data stele_store)
+stele_cold(stele_backup_state)

@@ -6,4 +6,5 @@ stele_library(stele_etcd_data
           own_records.cc snapshot_hash.cc v2_keys.cc
   LIBS stele_store stele_backup stele_etcd_proto stele_file_system stele_proto
        absl::function_ref absl::status absl::statusor absl::strings absl::time fmt::fmt nlohmann_json::nlohmann_json)
+stele_split(stele_etcd_data cold etcd_members.cc)
 stele_unity_group(etcd_members.cc)

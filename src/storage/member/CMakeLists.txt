@@ -7,3 +7,5 @@ stele_library(stele_member
           stored_history.cc wal_dir.cc
   LIBS stele_base stele_backup stele_engine_rocks stele_etcd_data stele_file_system stele_log
        stele_proto stele_store stele_version OpenSSL::Crypto)
+stele_cold(stele_member)
+stele_split(stele_member hot committed_log.cc current_store.cc replay_log.cc)

@@ -7,7 +7,7 @@ stele_library(stele_process_harness
        absl::strings absl::synchronization absl::time GTest::gtest)
 stele_unity_group(experiment.cc)
 stele_unity_group(restored_members.cc)
-stele_optimize(1 stele_process_harness)
+stele_optimize(1 COLD stele_process_harness)
 target_link_libraries(stele_process_harness PRIVATE stele_curl stele_test_paths)
 
 stele_library(stele_test_ports SOURCES ports.cc)

@@ -5,7 +5,7 @@ stele_library(stele_sim_full_world
     mutant_hunt.cc sim_call.cc watch_clients.cc witness.cc
   LIBS stele_sim_world stele_engine_mem stele_node stele_history_draw stele_history_wire)
 add_executable(stele_sim_full stele_sim_full.cc)
-stele_optimize(1 stele_sim_full)
+stele_optimize(1 COLD stele_sim_full)
 target_link_libraries(stele_sim_full PRIVATE stele_sim_full_world CLI11::CLI11)
 stele_test(stele_sim_full_test OPTIMIZED
   SOURCES current_store_crash_test.cc full_world_test.cc

@@ -10,7 +10,7 @@ stele_unity_group(follow_clients.cc follow_history.cc sim_etcd.cc)
 stele_unity_group(link_history.cc pod_history.cc)
 stele_unity_group(call_clients.cc call_history.cc caller.cc client_methods.cc promises.cc)
 add_executable(stele_sim_recovery stele_sim_recovery.cc)
-stele_optimize(1 stele_sim_recovery)
+stele_optimize(1 COLD stele_sim_recovery)
 target_link_libraries(stele_sim_recovery PRIVATE stele_sim_recovery_world CLI11::CLI11)
 
 stele_sim_run(stele_sim_recovery.histories stele_sim_recovery --seeds=5000 --threads=2 TIMEOUT 1200 LONG)
