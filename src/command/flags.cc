@@ -87,7 +87,9 @@ void FlagSet::Add(const std::string& name, absl::Duration* target, const std::st
     if (value.ok()) *target = *value;
     return value.status();
   };
-  const std::string shown = *target == absl::InfiniteDuration() ? "" : DurationText(*target);
+  const std::string shown = *target == absl::InfiniteDuration() || *target == absl::ZeroDuration()
+                                ? ""
+                                : DurationText(*target);
   flags_.push_back({name, '\0', false, shown, description, set});
 }
 

@@ -14,6 +14,7 @@
 #include "src/server/rpc/errors.h"
 #include "src/server/runtime/awaited.h"
 #include "src/server/runtime/mutation.h"
+#include "src/server/runtime/pause.h"
 #include "src/storage/state_machine/apply_rules.h"
 
 namespace stele::server {
@@ -243,9 +244,8 @@ absl::Status ClusterJoin::PublishAttributes(const std::function<bool()>& give_up
     if (cause != last_cause) spdlog::warn("waiting for a leader: {}", cause);
     last_cause = std::move(cause);
     // Some refusals come at once, and would come as often as one asks.
-    for (int poll = 0; poll < 10; ++poll) {
-      if (give_up()) return absl::CancelledError("asked to stop");
-      host_.Sleep(kPollInterval);
+    if (!PauseUnless(give_up, host_, 10 * kPollInterval)) {
+      return absl::CancelledError("asked to stop");
     }
   }
 }

@@ -22,7 +22,7 @@ bool ServesWithoutCertificate(const Options& options) {
          std::ranges::any_of(options.listen_client_http_urls, is_open);
 }
 
-Follower::Dependencies FollowerSurroundings(const Common& common, ClusterMember* member,
+Follower::Dependencies FollowerDependencies(const Common& common, ClusterMember* member,
                                             Source* source) {
   return {
       .replica = member->blocking_replica(),
@@ -58,7 +58,7 @@ Follower::Dependencies FollowerSurroundings(const Common& common, ClusterMember*
 
 std::unique_ptr<Follower> AttachFollower(const Common& common, ClusterMember* member,
                                          Source* source) {
-  auto owned = std::make_unique<Follower>(FollowerSurroundings(common, member, source));
+  auto owned = std::make_unique<Follower>(FollowerDependencies(common, member, source));
   Follower* const follower = owned.get();
   member->Attach({.applied = [follower](const auto& output) { follower->OnApplied(output); },
                   .store_replaced = [follower] { follower->OnPlanChanged(); },

@@ -12,14 +12,14 @@
 #include "src/raft/check.h"
 #include "src/server/recovery/fetch_members.h"
 #include "src/server/rpc/errors.h"
+#include "src/server/runtime/pause.h"
 
 namespace stele::server {
 namespace {
 
 constexpr absl::Duration kListTimeout = absl::Seconds(2);
 constexpr absl::Duration kChangeTimeout = absl::Seconds(10);
-constexpr absl::Duration kPollInterval = absl::Milliseconds(20);
-constexpr int kPollsPerRound = 10;
+constexpr absl::Duration kRoundPause = absl::Milliseconds(200);
 constexpr absl::Duration kHintAfter = absl::Seconds(30);
 
 bool Has(const stelepb::MemberList& cluster, std::uint64_t id) {
@@ -131,10 +131,7 @@ absl::StatusOr<JoinPlan> ReplaceSelf(stelepb::BootRecord record, Host* host, Pee
           "one that is left is not in quarantine, start that one with --force-new-cluster. {}",
           advice.JoinOrRestore());
     }
-    for (int poll = 0; poll < kPollsPerRound; ++poll) {
-      if (give_up()) return absl::CancelledError("asked to stop");
-      host->Sleep(kPollInterval);
-    }
+    if (!PauseUnless(give_up, *host, kRoundPause)) return absl::CancelledError("asked to stop");
   }
 }
 

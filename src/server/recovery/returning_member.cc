@@ -13,14 +13,14 @@
 #include "src/server/recovery/node_parts.h"
 #include "src/server/recovery/replace_self.h"
 #include "src/server/rpc/errors.h"
+#include "src/server/runtime/pause.h"
 #include "src/storage/member/member_ids.h"
 
 namespace stele::server {
 namespace {
 
 constexpr absl::Duration kReturnCallTimeout = absl::Seconds(2);
-constexpr absl::Duration kReturnPollInterval = absl::Milliseconds(50);
-constexpr int kReturnPollsPerRound = 10;
+constexpr absl::Duration kReturnPause = absl::Milliseconds(500);
 
 // The same after a crash, so that asking again adds no second member.
 std::uint64_t IdAfter(std::uint64_t id) { return MemberIdOf({fmt::format("{:x}", id)}, "return"); }
@@ -122,11 +122,7 @@ bool AskToReturn(const ReturningMember& member, const std::function<bool()>& giv
         told.insert(std::move(cause));
       }
     }
-    if (!member.waits) return false;
-    for (int poll = 0; poll < kReturnPollsPerRound; ++poll) {
-      if (give_up()) return false;
-      member.host->Sleep(kReturnPollInterval);
-    }
+    if (!member.waits || !PauseUnless(give_up, *member.host, kReturnPause)) return false;
   }
 }
 
