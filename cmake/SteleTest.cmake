@@ -53,8 +53,9 @@ endmacro()
 # ./dev test has three slots for each CPU, and two more. A test that mostly waits takes one slot, the
 # default. A test that computes takes a WEIGHT of 2 for each busy thread.
 #
-# A SERIAL test measures speed, so it runs alone, in the long tier, with STELE_JUDGES_SPEED set. Its
-# short form runs beside the others, and checks everything but the speed.
+# A SERIAL test checks timers, such as a lease's, so it runs alone, in the long tier, with
+# STELE_JUDGES_SPEED set. Its short form runs beside the others, and checks everything else. A limit
+# that depends on the machine's speed applies only with STELE_BENCHMARK, in ./dev bench limits.
 #
 # SHARDS divides the cases of a test that mostly waits among that many processes, which run at once
 # and share the test's slots (tools/dev/run_shards.py). A long form, and any test under a sanitizer, runs

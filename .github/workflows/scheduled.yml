@@ -10,12 +10,37 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
+        # Every part of the long tier, except the two that run for each change.
         command:
+          - test --long faults
+          - test --long links
+          - test --long fault-table
+          - test --long backup
+          - test --long clients
+          - test --long cluster
+          - test --long security
+          - test --long moving
+          - test --long fleet
+          - test --long fleet-compose
+          - test --long fleet-releases
+          - test --long fleet-volumes
+          - test --long fleet-network
+          - test --long fleet-hosts
+          - test --long host-image
+          - test --long commands
+          - test --long simulation
+          - test --long packages
+          - test --long kubelet
+          - test --long rocksdb
+          - test --long drill
+          - test --long ageing
+          - test --long core
+          - test --long stalls
+          - test --long full
+          - test --long static
           - test --long asan
           - test --long tsan
-          - test --long stalls
-          - test --long simulation
-          - test --long drill
+          - package --release
           - fuzz --seconds 60
     runs-on: ubuntu-latest
     timeout-minutes: 180
@@ -32,4 +57,5 @@ jobs:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0
+      - uses: mamba-org/setup-micromamba@v2
       - run: ./dev ${{ matrix.command }}

@@ -31,8 +31,9 @@ FAKES = {
              'echo "STELE_PROGRAMS_ONLY:BOOL=${3#*=}" > build/release/CMakeCache.txt',
     "ninja": 'echo "$NINJA_SAYS"',
     "ctest": 'echo "path $PATH" >> "$CALLS"\n'
+             'while [ "$1" != --output-junit ]; do shift; done\n'
              '[ -z "$STATUS" ] || \n'
-             'echo "<s><testcase status=\\"$STATUS\\"/></s>" >build/release/test-report.xml',
+             'echo "<s><testcase status=\\"$STATUS\\"/></s>" >"$2"',
     "../build/release/bin/steled": "exec sleep 30",
     # Healthy once all members have started.
     "../build/release/bin/stele": '[ "$(grep -c ^steled "$CALLS")" -ge "$MEMBERS" ]',
@@ -198,6 +199,12 @@ class DevTest(unittest.TestCase):
                          [["links", "a", "passed"], ["faults", "a", "failed"]])
         self.assertEqual(run(head="a", status="run"), (0, 1, "2 passed, 0 failed"))
         self.assertEqual(run(head="b", status="run"), (0, 2, "2 passed, 0 failed"))
+
+    def test_the_scheduled_workflow_has_every_part(self):
+        parts = self.dev("test", "--long", "none").stderr.partition("its parts are: ")[2].split()
+        lines = (SOURCE / ".github/workflows/scheduled.yml").read_text().splitlines()
+        scheduled = [line.split()[-1] for line in lines if "- test --long " in line]
+        self.assertCountEqual([*scheduled, "default", "extended"], parts)
 
     def test_lint_fails_without_the_history(self):
         done = self.dev("lint", "--new", STELE_SKIP_BOOTSTRAP="1")

@@ -14,6 +14,11 @@ bench() {
       fi
       exec "$script" "$@"
       ;;
+    limits)
+      shift
+      STELE_BENCHMARK=1 run_tests --long -V -R "^stele_($(alternatives benchmark_tests))\$" "$@"
+      return
+      ;;
     instructions)
       shift
       build hot_paths

@@ -21,7 +21,8 @@ record_part() {
   if is_unchanged_since HEAD; then commit=$(git rev-parse --short HEAD); fi
   mkdir -p build/long
   touch "$LONG_RESULTS"
-  # A process of its own keeps errexit, which `||` would turn off in a function.
+  # A process of its own keeps errexit, which `||` would turn off in a function. With --preset,
+  # test_command runs the tests, and does not come back here.
   ./dev test --preset "$preset" --long "$part" 2>&1 | tee "$log" || result=failed
   counts=$(tail -n 1 "$log" | grep -xE '[0-9]+ passed, [0-9]+ failed') || counts='0 passed, 1 failed'
   {

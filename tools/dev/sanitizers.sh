@@ -17,12 +17,7 @@ with_sanitized_programs() (
   preset=$sanitizer build steled stele-agent
   rm -rf "$reports" && mkdir -m 1777 "$reports"
   sanitizer_options "log_path=$reports/report"
-  # shellcheck disable=SC2016
-  STELE_SANITIZED=1 unshare --mount sh -ec '
-    for program in steled stele-agent; do
-      mount --bind "build/$0/bin/$program" "build/release/bin/$program"
-    done
-    exec "$@"' "$sanitizer" "$@" || code=$?
+  STELE_SANITIZED=1 with_programs "build/$sanitizer/bin" 'steled stele-agent' "$@" || code=$?
   if grep -rhE 'SUMMARY|runtime error' "$reports" | sort | uniq -c; then
     fail "the sanitizer has written reports to $reports"
   fi
@@ -34,7 +29,7 @@ with_sanitized_programs() (
 sanitizer_part() {
   local sanitizer=$1 report=$PWD/build/release/$1-report.xml code=0 tests
   shift
-  tests=$(grep -v '^#' tools/dev/sanitized_tests.txt | paste -sd'|')
+  tests=$(alternatives sanitized_tests)
   rm -f "$report"
   mkdir -p "build/$sanitizer/part"
   ctest --test-dir build/release --show-only=json-v1 -R "^stele_($tests)\$" | sed -n '/^{/,$p' |

@@ -2,7 +2,7 @@
 # ./dev test: builds everything and runs ctest. Sourced by ./dev.
 
 long_parts() {
-  echo "$(awk '!/^#/ { printf "%s ", $1 }' tools/dev/long_parts.txt)core default extended stalls asan tsan"
+  echo "$(awk '!/^#/ { printf "%s ", $1 }' tools/dev/long_parts.txt)core default extended stalls full static asan tsan"
 }
 
 # long_part_options PART: ctest's options for that part, one a line.
@@ -12,7 +12,10 @@ long_part_options() {
     END { if (part == "core") print "-E\n" all }' tools/dev/long_parts.txt
 }
 
-extended_tests() { echo "^($(grep -v '^#' tools/dev/extended_tests.txt | paste -sd'|'))"; }
+# alternatives LIST: the patterns of tools/dev/LIST.txt as one.
+alternatives() { grep -v '^#' "tools/dev/$1.txt" | paste -sd'|'; }
+
+extended_tests() { echo "^($(alternatives extended_tests))"; }
 
 # bootstrap_long_tests [PART]
 bootstrap_long_tests() {
@@ -33,8 +36,26 @@ with_stalls() (
   LD_PRELOAD=$library "$@"
 )
 
+# with_programs DIRECTORY NAMES COMMAND...: runs the command in a mount namespace in which these
+# programs of the directory replace those of the quick build.
+with_programs() {
+  # shellcheck disable=SC2016
+  unshare --mount sh -ec '
+    for program in $1; do mount --bind "$0/$program" "build/release/bin/$program"; done
+    shift
+    exec "$@"' "$@"
+}
+
+# Unpacks the tarball of the full build in build/long/tarball.
+unpack_tarball() {
+  local preset=full
+  tarball build/packages
+  mkdir -p build/long/tarball
+  tar -xf "build/packages/$(release_name build/full).tar.gz" --strip-components=1 -C build/long/tarball
+}
+
 run_tests() {
-  local arguments=() runner=(ctest) report start code=0 tier=default excluded='' part=
+  local arguments=() runner=(ctest) report start code=0 tier=default excluded='' folder='' part=
   while [[ $# -gt 0 ]]; do
     case $1 in
       --preset) preset=${2:-}; shift 2 || fail "--preset needs a name" ;;
@@ -47,21 +68,26 @@ run_tests() {
         shift
         [[ " $(long_parts) " == *" $part "* ]] ||
           fail "the long tier has no part '$part'; its parts are: $(long_parts)"
-        if [[ $part == stalls ]]; then
-          tier=default runner=(with_stalls ctest)
-        elif [[ $part == default ]]; then
-          tier=default part=
-        elif [[ $part == extended ]]; then
-          tier=default arguments+=(-R "$(extended_tests)")
-        elif [[ $part != ?san ]]; then
-          mapfile -t -O "${#arguments[@]}" arguments < <(long_part_options "$part")
-        fi
+        case $part in
+          default) tier=default part= ;;
+          extended) tier=default arguments+=(-R "$(extended_tests)") ;;
+          stalls) tier=default runner=(with_stalls ctest) ;;
+          full) tier=default preset=full ;;
+          static)
+            tier=default folder=/tests/process runner=(with_programs build/long/tarball 'steled stele' ctest)
+            # These tests preload a library, which static programs ignore.
+            arguments+=(-E '^stele_(archive_lineage|host_faults|set_aside)_test')
+            ;;
+          asan | tsan) ;;
+          *) mapfile -t -O "${#arguments[@]}" arguments < <(long_part_options "$part") ;;
+        esac
         ;;
       # With two of these options, ctest would exclude only the tests that match both.
       -LE | --label-exclude) excluded+="|${2:-}"; shift 2 || fail "$1 needs a pattern" ;;
       *) arguments+=("$1"); shift ;;
     esac
   done
+  [[ $preset != quick ]] || preset=release # the name of its directory
   # Whoever selects tests selects them from the extended ones too.
   local selection=' (-[RELI]|--(tests|exclude|label)-regex|--rerun-failed)'
   if [[ $tier == default && -z $part && ! " ${arguments[*]}" =~ $selection ]]; then
@@ -79,16 +105,17 @@ run_tests() {
     excluded="^short\$$excluded"
   else
     build
+    [[ $part != static ]] || unpack_tarball
     excluded="^long\$$excluded"
   fi
   sanitizer_options
   ((EUID == 0)) || export ALLOW_SKIP=1 # loop disks need root
-  report=$PWD/build/$preset/test-report.xml
+  report=$PWD/build/$preset/${part:-test}-report.xml
   rm -f "$report"
   start=$SECONDS
   say "Testing the $tier tier in build/$preset"
   # cmake/SteleTest.cmake explains the slots. The summary searches the whole output for skips.
-  "${runner[@]}" --test-dir "build/$preset" -j$((3 * $(tools/dev/job_count --cpus) + 2)) \
+  "${runner[@]}" --test-dir "build/$preset$folder" -j$((3 * $(tools/dev/job_count --cpus) + 2)) \
     -LE "$excluded" --output-on-failure --output-junit "$report" --test-output-truncation middle \
     --test-output-size-passed 1000000 "${arguments[@]}" </dev/null || code=$?
   if [[ $preset == tsan ]]; then preset=release build && sanitizer_part tsan || code=$?; fi

@@ -1,16 +1,18 @@
 """TCP throughput between containers on two hosts, beside that between the hosts themselves.
 
-Needs root, and iperf3 from `tools/references/unpack_engine docker`. Fails if VXLAN gives less than
-half.
+Needs root, and iperf3 from `tools/references/unpack_engine docker`. As a benchmark, it fails if
+VXLAN gives less than half.
 """
 
 import json
+import os
 import statistics
 
 from network_case import SETTINGS, NetworkCase, Place, attachment, fleet_lab, job, lab_case, on_host
 
 IPERF = fleet_lab.DOCKER_ROOT / "usr/bin/iperf3"
-ROUNDS = 21  # single rounds give 46 to 80 %
+IS_BENCHMARK = "STELE_BENCHMARK" in os.environ
+ROUNDS = 21 if IS_BENCHMARK else 1  # single rounds give 46 to 80 %
 SECONDS = 2
 
 
@@ -49,7 +51,9 @@ class Throughput(NetworkCase):
             shares[mode] = statistics.median(b / a for a, b in rounds)
             print(f"{mode}: {across:.2f} Gbit/s, {shares[mode]:.0%} of {direct:.2f} between hosts;",
                   "rounds:", *(f"{b / a:.0%}" for a, b in rounds), flush=True)
-        self.assertGreaterEqual(shares["vxlan"], 0.5)
+            self.assertGreater(across, 0, mode)
+        if IS_BENCHMARK:
+            self.assertGreaterEqual(shares["vxlan"], 0.5)
 
 
 if __name__ == "__main__":

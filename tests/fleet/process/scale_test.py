@@ -9,6 +9,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "process/harness/python"))
 
+from etcdctl_cluster import IS_BENCHMARK  # noqa: E402
 from members import MembersTest  # noqa: E402
 
 
@@ -24,7 +25,7 @@ class ScaleTest(MembersTest):
         print(output)
         results = [json.loads(line) for line in output.splitlines()]
         self.assertEqual([each["instances"] for each in results], [small, large] * rounds)
-        if short:
+        if not IS_BENCHMARK:
             return
 
         def median(field, instances):

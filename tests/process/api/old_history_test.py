@@ -8,7 +8,7 @@ import tempfile
 import time
 import unittest
 
-from etcdctl_cluster import JUDGES_SPEED
+from etcdctl_cluster import IS_BENCHMARK
 from members import Cluster
 from wire_client import PATIENCE_S, WireClient, rpc
 
@@ -51,7 +51,7 @@ class OldHistoryTest(unittest.TestCase):
             self.client.put(b"live")
             self.assertEqual(next(live).events[0].kv.key, b"live")
         live.cancel()
-        self.assertLess(time.monotonic() - began, 2 if JUDGES_SPEED else 60)
+        self.assertLess(time.monotonic() - began, 2 if IS_BENCHMARK else 60)
 
     def test_watches_of_quiet_keys_keep_nobody_waiting(self):
         """As after a restart of their member: each goes on from the last event it has seen."""
@@ -71,7 +71,7 @@ class OldHistoryTest(unittest.TestCase):
         for watch in watches:
             self.assertTrue(next(watch).created)
             self.assertEqual(next(watch).events[0].kv.key, b"wide/new")
-        self.assertLess(time.monotonic() - began, 2.5 if JUDGES_SPEED else 60)
+        self.assertLess(time.monotonic() - began, 2.5 if IS_BENCHMARK else 60)
 
     def test_transactions_that_change_nothing_leave_the_log(self):
         exists = rpc.Compare(key=b"none", target=rpc.Compare.VERSION, result=rpc.Compare.GREATER)

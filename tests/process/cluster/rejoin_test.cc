@@ -210,7 +210,7 @@ TEST(RejoinTest, BySnapshotUnderSteadyWrites) {
   // slower and never faster, so what the transfer itself costs shows in the best of a few.
   bool unnoticed = false;
   for (int round = 0; round < kRounds && !unnoticed && !HasFailure(); ++round) {
-    unnoticed = RejoinOnce(mib, rate) || !JudgesSpeed();
+    unnoticed = RejoinOnce(mib, rate) || FromEnvironment("STELE_BENCHMARK", 0) == 0;
   }
   EXPECT_TRUE(unnoticed) << "each time the p99 more than doubled";
 }

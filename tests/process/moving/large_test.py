@@ -5,6 +5,7 @@ import os
 import subprocess
 import time
 
+from etcdctl_cluster import IS_BENCHMARK
 from moving_case import Load, Member, MovingTest, Programs, main, start_all, stop_all
 
 
@@ -19,6 +20,24 @@ def peak_megabytes(member):
         return next(int(line.split()[1]) for line in status if line.startswith("VmHWM")) // 1000
 
 
+def restart(members, start):
+    """Stops etcd, starts a server on its data, and returns the pause of writes in seconds."""
+    leader = members[0].call("Maintenance", "Status").leader
+    last = [member for member in members if member.identity()[1] == leader]
+    began = time.monotonic()
+    # A leader that stops with its followers waits 7 s for one of them to take over.
+    stop_all([member for member in members if member not in last])
+    stop_all(last)
+    stopped = time.monotonic()
+    start_all(members, start)
+    members[0].put(b"first write")
+    pause = time.monotonic() - began
+    print(f"\n{start.__name__}: pause {pause:.1f} s, of which etcd's stop {stopped - began:.1f} s; "
+          f"CPU seconds {[cpu_seconds(member) for member in members]}; "
+          f"peak MB {[peak_megabytes(member) for member in members]}")
+    return pause
+
+
 class MillionKeysTest(MovingTest):
     def test_the_pause_of_three_members(self):
         members = self.etcd_cluster(3, ["--max-txn-ops=1000", "--heartbeat-interval=100",
@@ -30,27 +49,17 @@ class MillionKeysTest(MovingTest):
                 {"request_put": {"key": name, "value": os.urandom(256)}} for name in names])
         revision = members[0].revision()
         expected = members[0].hash_kv(revision)
+        if IS_BENCHMARK:
+            restart(members, Member.start_etcd)
         load = Load(members)
         load.wait_for(300)
-
-        leader = members[0].call("Maintenance", "Status").leader
-        last = [member for member in members if member.identity()[1] == leader]
-        began = time.monotonic()
-        # A leader that stops with its followers waits 7 s for one of them to take over.
-        stop_all([member for member in members if member not in last])
-        stop_all(last)
-        stopped = time.monotonic()
-        start_all(members, Member.start_stele)
-        members[0].put(b"first write")
-        ended = time.monotonic()
-        print(f"\npause {ended - began:.1f} s, of which etcd's stop {stopped - began:.1f} s; "
-              f"CPU seconds {[cpu_seconds(member) for member in members]}; "
-              f"peak MB {[peak_megabytes(member) for member in members]}")
+        pause = restart(members, Member.start_stele)
         found = members[0].call("KV", "Range", key=b"load/", range_end=b"load0").kvs
         revisions = {kv.key: kv.mod_revision for kv in found}
         self.assertLessEqual(load.finish().items(), revisions.items())
         self.assertEqual({member.hash_kv(revision) for member in members}, {expected})
-        self.assertLess(ended - began, 15)
+        if IS_BENCHMARK:
+            self.assertLess(pause, 15)
 
 
 class LargeExportTest(MovingTest):

@@ -28,7 +28,7 @@ import urllib.request
 
 import attacks
 import tls_certificates
-from etcdctl_cluster import JUDGES_SPEED, PATIENCE_S, SANITIZED, dying_with_parent, free_ports
+from etcdctl_cluster import IS_BENCHMARK, PATIENCE_S, SANITIZED, dying_with_parent, free_ports
 from members import Member
 from metrics_page import scrape
 
@@ -203,7 +203,7 @@ class Comparison:
         return statistics.median(self._ratios()) <= 2
 
     def _short(self, disturbed, calm):
-        for _ in range(3 if JUDGES_SPEED else 1):
+        for _ in range(3 if IS_BENCHMARK else 1):
             self.pairs = [(disturbed(), calm())]
             if self.pairs[0][0] <= FORGIVEN_MS or self._ratios()[0] <= 2:
                 return True
@@ -243,7 +243,7 @@ def check_comparison(member, twin, failures):
                                lambda: calm_p99(twin, attacker))
         member.process.send_signal(signal.SIGCONT)
         print(f"{'control: ' + control.__name__:40} {delay}", flush=True)
-        failures.expect(not JUDGES_SPEED or delay.holds == holds, f"{control.__name__}: this machine is too noisy to judge")
+        failures.expect(not IS_BENCHMARK or delay.holds == holds, f"{control.__name__}: this machine is too noisy to judge")
 
 
 def under_attack(attack, member, twin, failures):
@@ -274,7 +274,7 @@ def under_attack(attack, member, twin, failures):
     if limit:
         failures.expect(member.limit_hits()[limit] > hits[limit], f"{name}: {limit} was not counted")
     failures.expect_figure(memory.growth < GROWTH_MAX, f"{name}: memory grew by {memory.growth >> 20} MiB")
-    failures.expect(not JUDGES_SPEED or delay.holds, f"{name}: {delay}")
+    failures.expect(not IS_BENCHMARK or delay.holds, f"{name}: {delay}")
     failures.expect(not STRICT or max(reads) < STALL_MS, f"{name}: reads took {max(reads):.0f} ms")
     failures.expect(member.process.poll() is None, f"{name}: the server has ended")
 
@@ -313,7 +313,7 @@ def overload(member, twin, failures):
           f"{statistics.median(full_loads):.0f} writes/s   memory {growth / 2**20:+.1f} MiB "
           f"against {at_capacity.most / 2**20:.0f}", flush=True)
     failures.expect_figure(growth < GROWTH_MAX, f"overload: memory grew by {growth >> 20} MiB")
-    failures.expect(not JUDGES_SPEED or delay.holds, f"overload: {delay}")
+    failures.expect(not IS_BENCHMARK or delay.holds, f"overload: {delay}")
     failures.expect(not after.errors, f"after the overload: {after.errors}")
 
 

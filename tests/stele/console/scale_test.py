@@ -7,6 +7,7 @@ import time
 
 from browser import Browser, missing_programs
 from console_case import ConsoleCase, b64, main
+from etcdctl_cluster import IS_BENCHMARK
 
 parser = argparse.ArgumentParser(description=__doc__)
 parser.add_argument("--server", required=True)
@@ -15,7 +16,7 @@ KEYS = parser.parse_args().keys
 LIMIT_MS = 200 if KEYS <= 1_000_000 else 400
 BATCH = 10_000
 REPEATS = 9
-WINDOW_S = 15
+WINDOW_S = 15 if IS_BENCHMARK else 1
 
 
 def key_of(number):
@@ -57,7 +58,8 @@ class ScaleTest(ConsoleCase):
                     self.assertTrue(answer[field])
                 median = statistics.median(times)
                 print(f"{label:28}{times[0]:8.1f}{median:8.1f}{max(times):8.1f}", flush=True)
-                self.assertLess(median, LIMIT_MS)
+                if IS_BENCHMARK:
+                    self.assertLess(median, LIMIT_MS)
 
     def server_share(self, seconds, written=None):
         """The server's share of one CPU, while the key `written` changes five times a second."""
@@ -87,7 +89,8 @@ class ScaleTest(ConsoleCase):
             browser.wait_for(selector)
             share = self.server_share(WINDOW_S, edited)
             print(f"{label:28}{share:8.2%}", flush=True)
-            self.assertLess(share - closed, 0.03, label)
+            if IS_BENCHMARK:
+                self.assertLess(share - closed, 0.03, label)
 
 
 if __name__ == "__main__":

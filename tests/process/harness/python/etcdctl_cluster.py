@@ -7,6 +7,7 @@ from reserved_ports import free_ports  # noqa: F401
 
 SANITIZED = "STELE_SANITIZED" in os.environ  # memory use and speed then mean nothing
 JUDGES_SPEED = "STELE_JUDGES_SPEED" in os.environ  # the test has the machine to itself
+IS_BENCHMARK = "STELE_BENCHMARK" in os.environ  # ./dev bench limits runs the test
 
 
 def etcdctl_environment(endpoints):
