@@ -366,7 +366,9 @@ class OldDataTest(HarmCase):
     def test_leases_are_renewed_through_etcds_proxy(self):
         (proxy,) = self.prepare(1)
         proxy.launch([Programs.etcd, "grpc-proxy", "start", f"--endpoints={self.etcd.address}",
-                      f"--listen-addr={proxy.address}", f"--data-dir={proxy.data_dir}"])
+                      f"--listen-addr={proxy.address}", f"--data-dir={proxy.data_dir}",
+                      # The proxy exits if it cannot reach itself at this address.
+                      f"--advertise-client-url={proxy.address}"])
         proxy.client = None
         (member,) = members = self.follow([proxy])
         lease = member.call("Lease", "LeaseGrant", TTL=60).ID
