@@ -291,7 +291,8 @@ class ProxyTest(EtcdctlTest):
         cls.proxy = subprocess.Popen(
             dying_with_parent(
                 ["etcd", "grpc-proxy", "start", f"--endpoints={','.join(cls.endpoints)}",
-                 f"--listen-addr={address}", f"--data-dir={cls.directory.name}/proxy"]),
+                 f"--listen-addr={address}", f"--advertise-client-url={address}",
+                 f"--data-dir={cls.directory.name}/proxy"]),
             stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         cls.members, cls.endpoints = cls.endpoints, [address]
         eventually(lambda: run(cls.endpoints, "get", "none").returncode == 0)
