@@ -31,6 +31,20 @@ std::string ShorterRetentionProblem(const Lineage& lineage, const Origin& origin
       absl::FormatDuration(absl::Milliseconds(last_ms)), ", or with --yes to leave it so");
 }
 
+// The later archives of the family to which this cluster has not objected yet, newest first.
+std::vector<Origin> Newcomers(const Lineage& lineage, const stelepb::BackupProgress& progress) {
+  const std::string& own = progress.archive_id();
+  const std::vector<Origin> family = lineage.Family(progress.origin().family());
+  std::vector<Origin> newcomers;
+  for (auto other = family.rbegin(); other != family.rend() && other->id() != own; ++other) {
+    if (!lineage.names.contains(NameOf(Objection::kOutlived, other->id(), own)) &&
+        !lineage.names.contains(NameOf(Objection::kDisputed, other->id(), own))) {
+      newcomers.push_back(*other);
+    }
+  }
+  return newcomers;
+}
+
 }  // namespace
 
 std::int64_t ClaimPollMs(const stelepb::BackupConfig& config) {
@@ -72,7 +86,7 @@ absl::StatusOr<Ownership::Fork> Ownership::Claim() {
     return Fork(Origin::MOVED);
   }
   // The cluster knows the claim before the storage does, so that a later leader can finish it.
-  if (writer.next_token().empty()) writer.set_next_token(source_.NewId());
+  if (writer.next_token().empty()) writer.set_next_token(own_token_ = source_.NewId());
   if (absl::Status recorded = deps_.record(); !recorded.ok()) return recorded;
   const std::string token = writer.next_token();
   const absl::StatusOr<std::string> claim = storage_.Get(ClaimName(writer.token()));
@@ -85,15 +99,31 @@ absl::StatusOr<Ownership::Fork> Ownership::Claim() {
     return Fork(Origin::DIVERGED);
   }
   if (!claimed_ms_) {
+    if (absl::Status noted = NotePresence(); !noted.ok()) return noted;
     claimed_ms_ = source_.ElapsedMs();
     return Fork();
   }
   const absl::StatusOr<bool> is_refused = IsRefused(token);
   if (!is_refused.ok()) return is_refused.status();
   if (*is_refused) return Fork(Origin::COPIED);
-  writer = self;
+  if (token == own_token_) {
+    writer = self;
+  } else {
+    // Another process began this claim. It may be finishing it too, in the cluster of which this
+    // one is a copy, so it must get a claim that it can refuse.
+    writer.set_next_token(own_token_ = source_.NewId());
+    claimed_ms_.reset();
+  }
   writer.set_token(token);
   return Fork();
+}
+
+// An archive that appears during the claim has not replaced a cluster that was away.
+absl::Status Ownership::NotePresence() const {
+  const absl::StatusOr<Lineage> lineage = Lineage::Read(*deps_.location);
+  if (!lineage.ok()) return lineage.status();
+  if (Newcomers(*lineage, progress_).empty()) deps_.process->watched_ms = source_.ElapsedMs();
+  return absl::OkStatus();
 }
 
 absl::StatusOr<bool> Ownership::Defend() {
@@ -144,14 +174,12 @@ absl::Status Ownership::Object(Lineage* lineage) const {
   const std::string& own = progress_.archive_id();
   const std::optional<std::int64_t> watched_ms = deps_.process->watched_ms;
   const bool was_present = watched_ms && source_.ElapsedMs() - *watched_ms < kAbsenceMs;
-  const std::vector<Origin> family = lineage->Family(progress_.origin().family());
-  for (auto other = family.rbegin(); other != family.rend() && other->id() != own; ++other) {
-    const std::string outlived = NameOf(Objection::kOutlived, other->id(), own);
-    const std::string disputed = NameOf(Objection::kDisputed, other->id(), own);
-    if (lineage->names.contains(outlived) || lineage->names.contains(disputed)) continue;
-    const bool is_fresh_copy = other->cause() == Origin::MOVED &&
-                               std::abs(source_.NowMs() - other->time_ms()) < kCopyHeadStartMs;
-    absl::Status status = Publish(was_present || is_fresh_copy ? outlived : disputed, lineage);
+  for (const Origin& other : Newcomers(*lineage, progress_)) {
+    const bool is_fresh_copy = other.cause() == Origin::MOVED &&
+                               std::abs(source_.NowMs() - other.time_ms()) < kCopyHeadStartMs;
+    const Objection objection =
+        was_present || is_fresh_copy ? Objection::kOutlived : Objection::kDisputed;
+    absl::Status status = Publish(NameOf(objection, other.id(), own), lineage);
     if (!status.ok()) return status;
   }
   return absl::OkStatus();

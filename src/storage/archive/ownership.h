@@ -55,6 +55,7 @@ class Ownership {
  private:
   std::string ClaimName(const std::string& token) const;
   absl::StatusOr<bool> IsRefused(const std::string& token) const;
+  absl::Status NotePresence() const;
   absl::Status Publish(const std::string& name, Lineage* lineage) const;
   absl::Status PublishSettings(Lineage* lineage) const;
   absl::Status Object(Lineage* lineage) const;
@@ -66,7 +67,8 @@ class Ownership {
   ObjectStorage& storage_;
   stelepb::BackupProgress& progress_;
   std::optional<std::int64_t> claimed_ms_;
-  std::string refusal_;  // the name of one that has yet to be written
+  std::string own_token_;  // of the last claim that this object began
+  std::string refusal_;    // the name of one that has yet to be written
   std::string problem_;
   std::optional<std::string> abandoned_;  // the problem of FindAbandonedWrites, once it has looked
   std::set<std::string> folders_;         // at the last FindAncestors

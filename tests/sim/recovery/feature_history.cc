@@ -110,10 +110,23 @@ class FeatureHistory {
     if (index.ok()) Restore(chosen.archive.id(), revision, point);
   }
 
+  // Restarts the leader, and returns while the next one waits for a refusal of its claim.
+  void BeginAClaim() {
+    Machine* const leader = Current();
+    if (leader == nullptr) return;
+    site_.Stop(leader);
+    leader->Start();
+    Await("the members do not serve", [this] { return site_.Serving() == site_.machines(); });
+    const auto claims = [leader] { return !ProgressAt(leader).writer().next_token().empty(); };
+    if (site_.RunUntil(claims, 2 * kSecond)) ++tally_["clones during a claim"];
+    site_.RunFor(300 * kMillisecond);
+  }
+
   // Exact copies of all machines, or of one that is forced, on a network of their own.
   void RunAClone() {
     const std::string own = ProgressAt(Any()).archive_id();
     const bool is_forced = random_.Chance(0.3);
+    if (random_.Chance(0.3)) BeginAClaim();
     for (Machine* machine : is_forced ? std::vector{Any()} : site_.machines()) {
       const auto trace = [this](std::string_view, std::string_view line) {
         site_.Trace("clone", line);
@@ -129,6 +142,7 @@ class FeatureHistory {
       };
     }
     if (random_.Chance(0.5)) WriteFor(2 * kSecond);
+    if (random_.Chance(0.3)) BeginAClaim();
     for (const auto& clone : clones_) clone->Start();
     stelepb::Command put;
     put.mutable_put()->set_key("experiment");
