@@ -33,9 +33,10 @@ class HistoryConflictTest(MembersTest):
         return wiped, late
 
     def expect_exit(self, member):
-        """Returns its last line, which has both revisions and both commands."""
+        """Returns the line with its reason, which has both revisions and both commands."""
         self.assertEqual(member.wait_for_exit(), 1, member.log())
-        line = member.log().splitlines()[-1]
+        # Another thread may still log a line before the process ends.
+        line = [each for each in member.log().splitlines() if "data directory" in each][-1]
         # A kill may come before the member has noted that its last entry is committed.
         applied, most = re.search(r"this member is at revision (\d+)(?: \(up to (\d+))?",
                                   line).groups()
