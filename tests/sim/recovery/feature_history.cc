@@ -114,6 +114,7 @@ class FeatureHistory {
   void BeginAClaim() {
     Machine* const leader = Current();
     if (leader == nullptr) return;
+    site_.RunFor(2 * kSecond);  // so that no upload of the next leader sets a clone apart
     site_.Stop(leader);
     leader->Start();
     Await("the members do not serve", [this] { return site_.Serving() == site_.machines(); });
@@ -143,22 +144,55 @@ class FeatureHistory {
     }
     if (random_.Chance(0.5)) WriteFor(2 * kSecond);
     if (random_.Chance(0.3)) BeginAClaim();
+    const auto term = Term();
     for (const auto& clone : clones_) clone->Start();
     stelepb::Command put;
     put.mutable_put()->set_key("experiment");
     Machine* const clone = clones_.front().get();
     Await("a clone takes no write", [&] { return site_.Propose(clone, put).ok(); });
+    if (site_.RunUntil([&] { return SharesToken(clone); }, 3 * kSecond)) {
+      throw Violation("clone: it has finished the same claim as the original");
+    }
     AwaitArchived(clone);
+    const bool has_kept_leader = Term() == term;
     for (int i = 0; i < 8; ++i) {  // for longer than the archive is kept
       site_.Propose(clone, put).IgnoreError();
       site_.RunFor(2 * kSecond);
     }
-    for (const std::string& name : changed_by_clones_) {
-      if (name.starts_with(own)) throw Violation("clone: it changed " + name);
-    }
+    if (!has_kept_leader && ProgressAt(Any()).archive_id() != own) return CheckLostClaim();
+    CheckUnchangedByClones(own);
     if (Choose("").archive.id() != own) throw Violation("clone: a restore takes its archive");
     site_.ledger().CheckComplete("the archive", Restore(own, ViewOf(Any())->current_revision()));
     ++tally_["action: run a clone"];
+  }
+
+  // A clone that claims the archive just before the original's new leader cannot be told from it.
+  // The original must then have all its data in a new archive.
+  void CheckLostClaim() {
+    const std::int64_t revision = WriteFor(2 * kSecond);
+    Machine* const machine = Any();
+    AwaitArchived(machine);
+    const std::string own = ProgressAt(machine).archive_id();
+    CheckUnchangedByClones(own);
+    site_.ledger().CheckComplete("the archive", Restore(own, revision));
+    ++tally_["claims lost to a clone"];
+  }
+
+  bool SharesToken(const Machine* clone) {
+    const stelepb::ArchiveWriter theirs = ProgressAt(clone).writer();
+    const stelepb::ArchiveWriter ours = ProgressAt(site_.machines().front()).writer();
+    return theirs.next_token().empty() && theirs.token() == ours.token() &&
+           theirs.run() != ours.run();
+  }
+
+  void CheckUnchangedByClones(const std::string& archive_id) const {
+    for (const std::string& name : changed_by_clones_) {
+      if (name.starts_with(archive_id)) throw Violation("clone: it changed " + name);
+    }
+  }
+
+  std::uint64_t Term() {
+    return site_.machines().front()->daemon()->member().replica().facts().term;
   }
 
   archive::ChosenArchive Choose(const std::string& archive_id) {
