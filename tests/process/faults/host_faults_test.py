@@ -85,9 +85,12 @@ class HostFaultsTest(unittest.TestCase):
                 self.assertLess(time.monotonic(), paused_at + 20, "no other leader was elected")
                 time.sleep(0.05)
             self.cluster[leader].process.send_signal(signal.SIGCONT)
-        time.sleep(2)  # a renewed lease would need longer to fall to 54 s
-        remaining = others[0].call("Lease", "LeaseTimeToLive", ID=lease).TTL
-        self.assertLessEqual(remaining, 54)
+        asked_at = time.monotonic()  # before the call, so that a late response fails nothing
+        deadline = asked_at + 2  # a whole TTL would take longer to fall that far
+        while (remaining := others[0].call("Lease", "LeaseTimeToLive", ID=lease).TTL) > 54:
+            self.assertLess(asked_at, deadline, f"{remaining} s are left")
+            time.sleep(0.05)
+            asked_at = time.monotonic()
         self.assertGreaterEqual(remaining, 60 - (time.monotonic() - began) - 1, "it ends early")
 
     def test_a_cluster_forms_when_every_lookup_outlasts_the_connect_timeout(self):
