@@ -5,13 +5,12 @@ VXLAN gives less than half.
 """
 
 import json
-import os
 import statistics
 
 from network_case import SETTINGS, NetworkCase, Place, attachment, fleet_lab, job, lab_case, on_host
+from etcdctl_cluster import IS_BENCHMARK
 
 IPERF = fleet_lab.DOCKER_ROOT / "usr/bin/iperf3"
-IS_BENCHMARK = "STELE_BENCHMARK" in os.environ
 ROUNDS = 21 if IS_BENCHMARK else 1  # single rounds give 46 to 80 %
 SECONDS = 2
 
