@@ -29,6 +29,9 @@ jobs:
           - test --long host-image
           - test --long commands
           - test --long simulation
+          - test --long sim-recovery
+          - test --long sim-features
+          - test --long sim-calls
           - test --long packages
           - test --long kubelet
           - test --long rocksdb
