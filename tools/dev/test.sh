@@ -5,11 +5,17 @@ long_parts() {
   echo "$(awk '!/^#/ { printf "%s ", $1 }' tools/dev/long_parts.txt)core default extended stalls full static asan tsan"
 }
 
-# long_part_options PART: ctest's options for that part, one a line.
+# long_part_options PART: ctest's options for that part, one a line. Needs a configured tree.
 long_part_options() {
   printf '%s\n' -L '^long$'
-  awk -v part="$1" '!/^#/ { if ($1 == part) print "-R\n" $2; all = all (all ? "|" : "") $2 }
-    END { if (part == "core") print "-E\n" all }' tools/dev/long_parts.txt
+  if [[ $1 != core ]]; then
+    awk -v part="$1" '$1 == part { print "-R\n" $2 }' tools/dev/long_parts.txt
+    return
+  fi
+  # ctest allows a pattern only nine groups, so the other parts' tests are excluded by name.
+  printf -- '-E\n^(%s)$\n' "$(ctest --test-dir "build/$preset" -N -L '^long$' |
+    awk '$1 == "Test" && $2 ~ /^#/ { print $3 }' |
+    grep -Ef <(awk '!/^#/ { print $2 }' tools/dev/long_parts.txt) | paste -sd'|')"
 }
 
 # alternatives LIST: the patterns of tools/dev/LIST.txt as one.
@@ -55,7 +61,7 @@ unpack_tarball() {
 }
 
 run_tests() {
-  local arguments=() runner=(ctest) report start code=0 tier=default excluded='' folder='' part=
+  local arguments=() selected=() runner=(ctest) report start code=0 tier=default excluded='' folder='' part=
   while [[ $# -gt 0 ]]; do
     case $1 in
       --preset) preset=${2:-}; shift 2 || fail "--preset needs a name" ;;
@@ -78,8 +84,6 @@ run_tests() {
             # These tests preload a library, which static programs ignore.
             arguments+=(-E '^stele_(archive_lineage|host_faults|set_aside)_test')
             ;;
-          asan | tsan) ;;
-          *) mapfile -t -O "${#arguments[@]}" arguments < <(long_part_options "$part") ;;
         esac
         ;;
       # With two of these options, ctest would exclude only the tests that match both.
@@ -102,6 +106,8 @@ run_tests() {
   elif [[ $tier == long ]]; then
     bootstrap_long_tests "$part"
     if [[ -z $part || $part == core ]]; then build all stele_benchmarks; else build; fi
+    [[ -z $part ]] || mapfile -t selected < <(long_part_options "$part")
+    arguments=("${selected[@]}" "${arguments[@]}")
     excluded="^short\$$excluded"
   else
     build
