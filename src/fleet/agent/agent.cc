@@ -56,7 +56,7 @@ Uptime Agent::Step() {
   Tick tick = machine_.Now();
   const bool is_disputed = !continuity_.problem().empty();
   // Another store may give the IDs of the former containers again, so those must be gone first.
-  is_clearing_up_ = is_disputed || (is_clearing_up_ && supervisor_.HasLeftovers());
+  is_clearing_up_ = is_disputed || (is_clearing_up_ && supervisor_.HasFormerInstances());
   presence_.set_problem(is_disputed       ? continuity_.problem()
                         : is_clearing_up_ ? "removing the containers that the store does not have"
                                           : supervisor_.problem());
@@ -71,7 +71,8 @@ Uptime Agent::Step() {
                    [this](const Assignment& assignment) { return BarrierOf(assignment); });
   reporter_.Step(tick, lease);
   volumes_.Step(tick, lease, [this](const std::string& volume) {
-    return supervisor_.Runs([&volume](const Assignment& each) { return HasVolume(each, volume); });
+    return supervisor_.MayRun(
+        [&volume](const Assignment& each) { return HasVolume(each, volume); });
   });
   continuity_.Step(tick, lease, volumes_.Held(),
                    continuity_.IsContinuous() || volumes_.HasReported());
@@ -111,11 +112,9 @@ void Agent::ResumeWriters(const Strings& volumes) {
 }
 
 bool Agent::HasWriters(const Strings& volumes) const {
-  return supervisor_.HasLeftovers() ||
-         std::ranges::any_of(volumes, [this](const std::string& name) {
-           return supervisor_.Runs(
-               [&name](const Assignment& each) { return WritesTo(each, name); });
-         });
+  return std::ranges::any_of(volumes, [this](const std::string& name) {
+    return supervisor_.MayRun([&name](const Assignment& each) { return WritesTo(each, name); });
+  });
 }
 
 bool Agent::HasSurrendered(const Strings& volumes) const {

@@ -53,6 +53,10 @@ void Reporter::Forget(const std::string& instance) {
   if (report != reports_.end()) report->second.wanted.reset();
 }
 
+bool Reporter::HasReportsToDelete() const {
+  return std::ranges::any_of(reports_, [](const auto& each) { return !each.second.wanted; });
+}
+
 bool Reporter::MayBeInDiscovery(const std::string& instance) const {
   const auto report = reports_.find(instance);
   return report != reports_.end() &&

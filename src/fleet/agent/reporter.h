@@ -18,6 +18,7 @@ class Reporter {
   // An instance is in discovery exactly while its status is kReady. The two change together.
   void Set(const Assignment& assignment, const InstanceStatus& status);
   void Forget(const std::string& instance);
+  bool HasReportsToDelete() const;
 
   // Whether the store may have a service record of the instance.
   bool MayBeInDiscovery(const std::string& instance) const;

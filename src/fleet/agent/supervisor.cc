@@ -133,7 +133,15 @@ bool Supervisor::HasLeftovers() const {
   });
 }
 
-bool Supervisor::Runs(const std::function<bool(const Assignment&)>& matches) const {
+bool Supervisor::HasFormerInstances() const {
+  if (!has_listed_ || reporter_.HasReportsToDelete()) return true;
+  return std::ranges::any_of(runners_, [this](const auto& each) {
+    return !each.second->assignment() && !malformed_.contains(each.first);
+  });
+}
+
+bool Supervisor::MayRun(const std::function<bool(const Assignment&)>& matches) const {
+  if (HasLeftovers()) return true;
   return std::ranges::any_of(runners_, [&matches](const auto& each) {
     const InstanceRunner& runner = *each.second;
     return runner.assignment() && runner.occupant() != nullptr && matches(*runner.assignment());

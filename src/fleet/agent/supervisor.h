@@ -30,16 +30,18 @@ class Supervisor {
   void Step(Tick& tick, Uptime permit, const BarrierFinder& barrier_of);
 
   const std::vector<Assignment>& assignments() const { return saved_; }
-  // Whether a container may be running whose assignment is gone.
-  bool HasLeftovers() const;
-  // Whether a container may be running whose assignment matches.
-  bool Runs(const std::function<bool(const Assignment&)>& matches) const;
+  // Whether a container, running or not, or a report may remain whose assignment is gone.
+  bool HasFormerInstances() const;
+  // Whether a container may be running whose assignment matches, or is gone and may have matched.
+  bool MayRun(const std::function<bool(const Assignment&)>& matches) const;
 
   bool has_listed() const { return has_listed_; }
   // Why containers cannot be started here; empty if they can.
   const std::string& problem() const { return problem_; }
 
  private:
+  // Whether a container may be running whose assignment is gone.
+  bool HasLeftovers() const;
   InstanceRunner& RunnerOf(const std::string& instance);
   void ListIfDue(Tick& tick);
   void TakeListing(const std::vector<Container>& containers,

@@ -49,6 +49,14 @@ TEST(FleetDataHistories, Short) {
 
 TEST(FleetDataHistories, Long) { ExpectNoViolation(1, 2000, RunDataHistory); }
 
+TEST(FleetDataHistories, AnImportWaitsForAStartingContainerWhoseAssignmentIsGone) {
+  EXPECT_EQ(RunDataHistory(495).violation, "");
+}
+
+TEST(FleetDataHistories, AnotherStoreDoesNotReuseTheIdOfAnExitedContainer) {
+  EXPECT_EQ(RunDataHistory(1613).violation, "");
+}
+
 TEST(FleetDataHistories, PlantedBugsAreFound) {
   for (const auto& [bug, text] : {std::pair(PlantedBug::kNoLabels, "foreign project"),
                                   std::pair(PlantedBug::kNoLabels, "older generation"),
