@@ -157,10 +157,8 @@ class DevTest(unittest.TestCase):
         self.assertEqual(members[0]["--data-dir"], f"./m1-{self.port}.stele")
 
     def test_a_part_of_the_long_tier_selects_its_tests(self):
-        self.dev("test", "--long", "simulation", "-V", STELE_SKIP_BOOTSTRAP="1")
-        self.assertIn(" -L ^long$ -R ^stele_sim -V\n", self.log.read_text())
-        self.dev("test", "--long", "core", STELE_SKIP_BOOTSTRAP="1")
-        self.assertRegex(self.log.read_text(), r" -L \^long\$ -E \S+\|\^stele_sim\|\S+\n")
+        self.dev("test", "--long", "drill", "-V", STELE_SKIP_BOOTSTRAP="1")
+        self.assertIn(" -L ^long$ -R ^stele_drill_ -V\n", self.log.read_text())
         self.dev("test", "--long", "-V", STELE_SKIP_BOOTSTRAP="1")
         self.assertNotIn(" -L ", self.log.read_text())
         refused = self.dev("test", "--long", "fault")
@@ -199,6 +197,16 @@ class DevTest(unittest.TestCase):
                          [["links", "a", "passed"], ["faults", "a", "failed"]])
         self.assertEqual(run(head="a", status="run"), (0, 1, "2 passed, 0 failed"))
         self.assertEqual(run(head="b", status="run"), (0, 2, "2 passed, 0 failed"))
+
+    def test_the_part_core_has_what_no_other_part_has(self):
+        names = ["stele_kill_test", "stele_sim_recovery.calls", "stele_in_no_list_test"]
+        (self.tree / "build/release/CTestTestfile.cmake").write_text("".join(
+            f"add_test({name} true)\nset_tests_properties({name} PROPERTIES LABELS long)\n"
+            for name in names))
+        (self.tree / "fakes/ctest").unlink()
+        for part, name in zip(["faults", "sim-calls", "core"], names):
+            done = self.dev("test", "--long", part, "--no-label-summary", STELE_SKIP_BOOTSTRAP="1")
+            self.assertEqual([each for each in names if each in done.stdout], [name], done.stderr)
 
     def test_the_scheduled_workflow_has_every_part(self):
         parts = self.dev("test", "--long", "none").stderr.partition("its parts are: ")[2].split()
