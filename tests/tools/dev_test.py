@@ -214,6 +214,23 @@ class DevTest(unittest.TestCase):
         scheduled = [line.split()[-1] for line in lines if "- test --long " in line]
         self.assertCountEqual([*scheduled, "default", "extended"], parts)
 
+    def test_a_missing_library_does_not_upgrade_a_service_from_its_source_package(self):
+        def package(name, version, last_line):
+            return (f"Package: {name}\nSource: suite\nVersion: {version}\nArchitecture: all\n"
+                    f"{last_line}\n\n")
+
+        (self.tree / "status").write_text(package("sshd", 1, "Status: install ok installed"))
+        (self.tree / "Packages").write_text(
+            "".join(package(name, 2, "Filename: x\nSize: 1") for name in ("sshd", "library")))
+        (self.tree / "packages.txt").write_text("library\n")
+        (self.tree / "fakes/apt-get").write_text(
+            '#!/bin/sh\ncase " $* " in *" install "*) /usr/bin/apt-get --simulate '
+            '--with-source ./Packages -o Dir::State::status=./status -o Dir::Etc=/none '
+            '"$@" 2>&1 | tee -a "$CALLS";; esac\n')
+        done = self.up()
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual({call[0] for call in self.calls("Inst")}, {"library"})
+
     def test_lint_fails_without_the_history(self):
         done = self.dev("lint", "--new", STELE_SKIP_BOOTSTRAP="1")
         self.assertEqual(done.returncode, 1)
