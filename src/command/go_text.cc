@@ -46,23 +46,6 @@ std::string QuoteRune(const Rune& rune, std::string_view bytes) {
   return absl::StrFormat("\\U%08x", number);
 }
 
-void AppendUtf8(uint32_t number, std::string& out) {
-  const auto append = [&out](uint32_t byte) { out.push_back(static_cast<char>(byte)); };
-  if (number < 0x80) return append(number);
-  if (number < 0x800) {
-    append(0xc0U | (number >> 6U));
-  } else {
-    if (number < 0x10000) {
-      append(0xe0U | (number >> 12U));
-    } else {
-      append(0xf0U | (number >> 18U));
-      append(0x80U | ((number >> 12U) & 0x3fU));
-    }
-    append(0x80U | ((number >> 6U) & 0x3fU));
-  }
-  append(0x80U | (number & 0x3fU));
-}
-
 // Reads the numeric escape whose letter is at text[at]; answers how many characters it takes, 0
 // when it is none.
 size_t NumericEscape(std::string_view text, size_t at, std::string& out) {

@@ -1,7 +1,5 @@
 #include "src/base/text/text_file.h"
 
-#include <iconv.h>
-
 #include <algorithm>
 #include <array>
 #include <cerrno>
@@ -12,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "src/base/text/utf8.h"
 
 namespace stele::text {
 namespace {
@@ -31,22 +30,35 @@ const char* WideEncodingOf(std::string_view bytes) {
   return nullptr;
 }
 
+// The static programs cannot use iconv, whose converters are plugins of glibc.
 absl::StatusOr<std::string> ToUtf8(std::string bytes) {
   const char* encoding = WideEncodingOf(bytes);
   if (encoding == nullptr) return bytes;
   const absl::Status failure = absl::InvalidArgumentError(
       absl::StrCat("cannot be read as ", encoding, " text; save it as UTF-8"));
-  iconv_t converter = iconv_open("UTF-8", encoding);
-  if (reinterpret_cast<intptr_t>(converter) == -1) return failure;
-  std::string text(2 * bytes.size(), '\0');
-  char* in = bytes.data();
-  char* out = text.data();
-  size_t in_left = bytes.size();
-  size_t out_left = text.size();
-  iconv(converter, &in, &in_left, &out, &out_left);
-  iconv_close(converter);
-  if (in_left != 0) return failure;
-  text.resize(text.size() - out_left);
+  const size_t width = std::string_view(encoding).starts_with("UTF-16") ? 2 : 4;
+  const bool is_big_endian = std::string_view(encoding).ends_with("BE");
+  if (bytes.size() % width != 0) return failure;
+  size_t at = 0;
+  const auto next_unit = [&] {
+    uint32_t unit = 0;
+    for (size_t i = 0; i < width; ++i) {
+      unit = unit << 8U | static_cast<uint8_t>(bytes[at + (is_big_endian ? i : width - 1 - i)]);
+    }
+    at += width;
+    return unit;
+  };
+  std::string text;
+  while (at < bytes.size()) {
+    uint32_t code = next_unit();
+    if (code >= 0xd800 && code < 0xe000) {  // must be the first half of a surrogate pair
+      const uint32_t low = width == 2 && at < bytes.size() ? next_unit() : 0;
+      if (code >= 0xdc00 || low < 0xdc00 || low >= 0xe000) return failure;
+      code = 0x10000 + ((code - 0xd800) << 10U) + (low - 0xdc00);
+    }
+    if (code > 0x10ffff) return failure;
+    cli::AppendUtf8(code, text);
+  }
   return text;
 }
 

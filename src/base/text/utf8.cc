@@ -87,6 +87,23 @@ std::string_view TrimSpace(std::string_view text) {
   return text.substr(0, end);
 }
 
+void AppendUtf8(uint32_t number, std::string& out) {
+  const auto append = [&out](uint32_t byte) { out.push_back(static_cast<char>(byte)); };
+  if (number < 0x80) return append(number);
+  if (number < 0x800) {
+    append(0xc0U | (number >> 6U));
+  } else {
+    if (number < 0x10000) {
+      append(0xe0U | (number >> 12U));
+    } else {
+      append(0xf0U | (number >> 18U));
+      append(0x80U | ((number >> 12U) & 0x3fU));
+    }
+    append(0x80U | ((number >> 6U) & 0x3fU));
+  }
+  append(0x80U | (number & 0x3fU));
+}
+
 bool IsPrintable(char32_t code_point) {
   if (code_point < 0x7f) return code_point >= ' ';
   const bool invisible = std::ranges::any_of(kInvisible, [code_point](const Range& range) {

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <string>
 #include <string_view>
 
 namespace stele::cli {
@@ -14,6 +16,8 @@ struct Rune {
 
 // The character at the start of `text`, which must not be empty.
 Rune DecodeRune(std::string_view text);
+// Appends the character with this code point.
+void AppendUtf8(uint32_t number, std::string& out);
 
 // The length in bytes of the white space that `text` starts with, by Go's unicode.IsSpace.
 size_t LeadingSpaceLength(std::string_view text);
