@@ -108,6 +108,10 @@ void Membership::Forward(const RequestPtr& request, raft::NodeId leader) {
   around_.ask(leader, request->change, left + options_.request_timeout,
               [this, request](auto members) {
                 const absl::Status& status = members.status();
+                // The leader disconnects a removed member, possibly before it has responded.
+                if (!status.ok() && LeavesItself(*request) && around_.is_removed()) {
+                  return request->Answer(other_members_);
+                }
                 if (absl::IsAborted(status) || status == NotLeaderError()) return Again(request);
                 // Clients send a change again that fails with these codes before their own time is
                 // up.
@@ -295,7 +299,9 @@ void Membership::MoveLeader(std::uint64_t target, absl::AnyInvocable<void(absl::
 void Membership::Follow(std::vector<stelepb::MemberRecord> members) {
   loop_->Post([this, members = std::move(members)] {
     voters_to_be_.clear();
+    other_members_.clear();
     for (const stelepb::MemberRecord& member : members) {
+      if (member.id() != options_.self.value) other_members_.push_back(member);
       if (member.is_learner() && member.voter_when_ready()) voters_to_be_.push_back(member.id());
     }
     if (!promotes_) PromoteLater();

@@ -45,6 +45,7 @@ class Membership final : public MemberChanger {
     const Clock* clock = nullptr;
     std::function<void(RaftInput)> post;  // to the RaftLoop
     std::function<PeerReadiness()> readiness = [] { return PeerReadiness(); };
+    std::function<bool()> is_removed;  // whether this member has learned of its removal
     // Asks the leader, on the loop's thread. kAborted when nothing was sent.
     using Answer = std::function<void(absl::StatusOr<std::vector<stelepb::MemberRecord>>)>;
     std::function<void(raft::NodeId leader, const stelepb::Command& change, absl::Duration timeout,
@@ -106,6 +107,7 @@ class Membership final : public MemberChanger {
   bool leading_ = false;            // a change of ours is under way
   std::deque<RequestPtr> waiting_;  // until it is not
   std::vector<std::uint64_t> voters_to_be_;
+  std::vector<stelepb::MemberRecord> other_members_;
   bool promotes_ = false;  // as long as there are any, and a timer runs
   mutable std::mutex promotions_mutex_;
   PromotionCounts promotions_;

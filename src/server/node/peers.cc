@@ -174,6 +174,7 @@ void Peers::MakeMembership() {
   deps.clock = &common_.clock;
   deps.readiness = [this] { return replica_.peer_readiness(); };
   deps.post = [this](RaftInput input) { replica_.raft_loop().Post(std::move(input)); };
+  deps.is_removed = [this] { return lifecycle_.removed(); };
   deps.ask = [this](raft::NodeId leader, const stelepb::Command& change, absl::Duration timeout,
                     Membership::Surroundings::Answer answer) {
     transport_->AskChange(leader, change, timeout, std::move(answer));
