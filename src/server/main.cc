@@ -254,7 +254,9 @@ absl::Status Start(const stele::server::Options& flags, Replacement* replacement
     daemon->configuration = std::move(configuration);
     stele::server::Node& node = daemon->node.emplace(&daemon->configuration.options, &host,
                                                      daemon->configuration.pki.get());
-    node.lifecycle().set_on_removed([] { kill(getpid(), SIGTERM); });
+    // Sent to the main thread, because the kernel would merge a signal for the process with a
+    // supervisor's. That one must stay pending, or the member would return instead of stopping.
+    node.lifecycle().set_on_removed([] { tgkill(getpid(), getpid(), SIGTERM); });
     node.lifecycle().set_start_over([replacement] { replacement->Ask(); });
     return node.MakeMember(give_up);
   };

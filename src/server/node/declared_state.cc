@@ -14,6 +14,7 @@
 #include "src/server/enrolment/initial_auth.h"
 #include "src/server/flags/pod_names.h"
 #include "src/server/monitoring/metrics_text.h"
+#include "src/server/runtime/pause.h"
 #include "src/storage/archive/location.h"
 #include "src/storage/follow/follow_rules.h"
 
@@ -63,7 +64,37 @@ std::vector<std::uint64_t> MembersBeyond(std::uint32_t size, const BlockingRepli
   return ids;
 }
 
+std::string Declared(const Options& options, const char* name) {
+  if (options.declared_dir.empty()) return "";
+  const std::string text = text::ReadTextFile(options.declared_dir + "/" + name).value_or("");
+  return std::string(absl::StripAsciiWhitespace(text));
+}
+
+// The chart's size if this pod is now beyond it, and otherwise 0.
+//
+// Kubernetes stops all surplus pods at once, does not tell them why, and updates their mounted
+// files too late. So the size is the port of an SRV record. A pod that was beyond the size at its
+// start was added with `kubectl scale`, and stays a member.
+std::uint32_t SizeWithoutThisPod(const Options& options) {
+  const std::string record = Declared(options, "size-record");
+  if (record.empty()) return 0;
+  const std::uint32_t ordinal = OwnOrdinal(options).value_or(0);
+  if (ordinal == 0 || ordinal >= options.replicas) return 0;
+  const auto targets = LookUpSrvQuickly(record);
+  const std::uint32_t size = targets.ok() && targets->size() == 1 ? targets->front().port : 0;
+  return ordinal < size ? 0 : size;
+}
+
 }  // namespace
+
+bool WaitWhileScaledDown(const Options& options, Host& host, const std::function<bool()>& give_up) {
+  if (SizeWithoutThisPod(options) == 0) return true;
+  spdlog::info("this pod is beyond the chart's size, and returns only if replicaCount grows");
+  while (PauseUnless(give_up, host, absl::Seconds(1))) {
+    if (SizeWithoutThisPod(options) == 0) return true;
+  }
+  return false;
+}
 
 DeclaredState::DeclaredState(const Options* options, ClusterMember* member, Lifecycle* lifecycle)
     : options_(*options), replica_(member->blocking_replica()), lifecycle_(*lifecycle) {
@@ -84,11 +115,6 @@ void DeclaredState::Watch() {
       [this] { return RunOnce(); }, "declared");
 }
 
-std::string DeclaredState::Declared(const char* name) const {
-  const std::string text = text::ReadTextFile(options_.declared_dir + "/" + name).value_or("");
-  return std::string(absl::StripAsciiWhitespace(text));
-}
-
 absl::Status DeclaredState::RunOnce() {
   absl::Status status = FollowPassword();
   std::vector<std::string> found;
@@ -97,8 +123,9 @@ absl::Status DeclaredState::RunOnce() {
         "root's password is not that of the chart's Secret. Run `stele user passwd root`, or name "
         "another Secret in auth.rbac.existingSecret");
   }
-  if (auto backup = BackupDifference(*replica_.reader->Serializable(), Declared("backup-url"),
-                                     Declared("backup-key"))) {
+  if (auto backup =
+          BackupDifference(*replica_.reader->Serializable(), Declared(options_, "backup-url"),
+                           Declared(options_, "backup-key"))) {
     found.push_back(*std::move(backup));
   }
   const std::lock_guard lock(mutex_);
@@ -151,17 +178,10 @@ absl::Status DeclaredState::ApplyIfChanged(const std::string& password) const {
   return replica_.Put(name, *hash);
 }
 
-// Kubernetes stops all surplus pods at once, does not tell them why, and updates their mounted
-// files too late. So the size is the port of an SRV record. A pod that was beyond the size at its
-// start was added with `kubectl scale`, and stays a member.
 void DeclaredState::LeaveIfScaledDown() const {
   if (task_ == nullptr) return;
-  const std::uint32_t ordinal = OwnOrdinal(options_).value_or(0);
-  const std::string record = Declared("size-record");
-  if (ordinal == 0 || ordinal >= options_.replicas || record.empty()) return;
-  const auto targets = LookUpSrvQuickly(record);
-  const std::uint32_t size = targets.ok() && targets->size() == 1 ? targets->front().port : 0;
-  if (size == 0 || ordinal < size) return;
+  const std::uint32_t size = SizeWithoutThisPod(options_);
+  if (size == 0) return;
   spdlog::info("the chart's size is now {}: removing the members beyond it", size);
   const absl::Duration until = replica_.host->Now() + kLeavePatience;
   absl::Status status;

@@ -2,6 +2,7 @@
 // new password and a lower size, and reports the other differences.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -11,6 +12,10 @@
 #include "src/server/runtime/repeating_task.h"
 
 namespace stele::server {
+
+// Another surplus pod may remove this pod's member before Kubernetes stops it, and the member must
+// not return then. Returns false as soon as `give_up` returns true.
+bool WaitWhileScaledDown(const Options& options, Host& host, const std::function<bool()>& give_up);
 
 // Does nothing without --declared-dir.
 class DeclaredState {
@@ -25,7 +30,6 @@ class DeclaredState {
 
  private:
   absl::Status RunOnce();
-  std::string Declared(const char* name) const;
   absl::Status FollowPassword();
   absl::Status ApplyIfChanged(const std::string& password) const;
   bool Matches(const std::string& password, const std::string& hash) const;

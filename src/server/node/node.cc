@@ -134,6 +134,10 @@ absl::Status Node::PrepareCluster() {
   return status;
 }
 
+bool Node::Return(const std::function<bool()>& give_up) {
+  return WaitWhileScaledDown(common_.options, common_.host, give_up) && member_->Return(give_up);
+}
+
 void Node::LeaveIfScaledDown() const { declared_->LeaveIfScaledDown(); }
 
 void Node::Stop() {

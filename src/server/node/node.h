@@ -51,7 +51,7 @@ class Node {
   const Replica& replica() const { return member_->replica(); }
   // REQUIRES: lifecycle().removed().
   std::string RemovedMessage() const { return member_->RemovedMessage(); }
-  bool Return(const std::function<bool()>& give_up) { return member_->Return(give_up); }
+  bool Return(const std::function<bool()>& give_up);
 
  private:
   absl::Status Open();

@@ -13,6 +13,7 @@ from unittest import mock
 from members import MembersTest, start_all
 from name_server import RECORDS, use_own_name_server
 from start_test import StartCase
+from stopped_thread import stopped_thread
 from waiting import eventually
 
 SIZE = "_replicas._tcp.store-size.test"
@@ -67,6 +68,30 @@ class SizeTest(DeclaredCase):
         RECORDS[SIZE] = [1]
         self.stop(others)
         self.expect_members(first, 1)
+
+    def remove(self, pod, at):
+        at.call("cluster/member/remove", ID=pod.call("maintenance/status")["header"]["member_id"])
+        pod.wait_for_log("stopping: the member has been permanently removed")
+
+    def test_a_signal_that_comes_with_the_removal_is_not_lost(self):
+        first, _, last = self.running(3)
+        with stopped_thread(last.process.pid):
+            last.process.terminate()
+            self.remove(last, at=first)
+        last.wait_for_exit()
+        self.expect_members(first, 2)
+
+    def test_a_surplus_pod_returns_only_when_the_size_grows(self):
+        first, early, late = self.running(3)
+        RECORDS[SIZE] = [1]
+        self.stop([early])
+        late.wait_for_log("beyond the chart's size")
+        self.stop([late])
+        late.start().wait_for_log("beyond the chart's size")
+        self.expect_members(first, 1)
+        RECORDS[SIZE] = [3]
+        late.ready()
+        self.expect_members(late, 2)
 
     def test_a_pod_that_is_down_is_removed_too(self):
         pods = self.running(5)

@@ -5,7 +5,6 @@
 """
 
 import argparse
-import ctypes
 import os
 import pathlib
 import shutil
@@ -15,11 +14,9 @@ import time
 
 from etcdctl_cluster import PATIENCE_S, dying_with_parent, free_ports
 from notify_socket import NotifySocket
+from stopped_thread import stopped_thread
 
 WATCHDOG_S = 1.0
-_PTRACE = ctypes.CDLL(None, use_errno=True).ptrace
-_PTRACE.argtypes = [ctypes.c_long, ctypes.c_long, ctypes.c_void_p, ctypes.c_void_p]
-_SEIZE, _INTERRUPT, _DETACH, _WAIT_ALL = 0x4206, 0x4207, 17, 0x40000000
 
 
 def start(binary, directory, manager, initial_cluster=None):
@@ -36,11 +33,6 @@ def start(binary, directory, manager, initial_cluster=None):
             env=environment)
 
 
-def trace(request, thread):
-    if _PTRACE(request, thread, None, None) != 0:
-        raise OSError(ctypes.get_errno(), f"ptrace {request:#x} of {thread}")
-
-
 def thread_named(pid, name):
     for thread in pathlib.Path(f"/proc/{pid}/task").iterdir():
         if (thread / "comm").read_text().strip() == name:
@@ -53,14 +45,10 @@ def check_signs_of_life(manager, pid):
     for room in "raft", "apply":
         for _ in range(3):
             assert "WATCHDOG=1" in manager.messages(WATCHDOG_S), "no sign of life"
-        thread = thread_named(pid, room)
-        trace(_SEIZE, thread)
-        trace(_INTERRUPT, thread)
-        os.waitpid(thread, _WAIT_ALL)
-        # One question may have been answered before.
-        signs = list(manager.messages(2 * WATCHDOG_S)).count("WATCHDOG=1")
+        with stopped_thread(thread_named(pid, room)):
+            # One question may have been answered before.
+            signs = list(manager.messages(2 * WATCHDOG_S)).count("WATCHDOG=1")
         assert signs <= 1, f"{signs} signs of life while {room} hangs"
-        trace(_DETACH, thread)
         manager.await_message("WATCHDOG=1")
 
 
