@@ -130,6 +130,13 @@ class TarballTest(unittest.TestCase):
         shutil.copy(ENGINE_ROOT / "bin/busybox", self.root / "bin")
         self.check_in_root()
 
+    def test_text_needs_no_locale(self):
+        self.install()
+        with self.cluster():
+            run(*self.client(*MEMBERS), "put", "k", "Zürich", env=ENVIRONMENT)
+            self.assertIn('"Zürich"', run(*self.client(*MEMBERS), "get", "k", "-w", "fields",
+                                          env=ENVIRONMENT))
+
     def test_backup_to_a_bucket_over_tls(self):
         self.install()
         authority = Authority(self.root, "ca")

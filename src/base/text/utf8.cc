@@ -112,7 +112,9 @@ bool IsPrintable(char32_t code_point) {
   if (invisible) return false;
   // Independent of the user's own locale, so that output does not change with it.
   static const locale_t locale = newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
-  return locale != nullptr && iswprint_l(static_cast<wint_t>(code_point), locale) != 0;
+  // The container image has no locales. Unassigned code points then count as printable.
+  if (locale == nullptr) return code_point > 0xa0 && code_point != 0x2028 && code_point != 0x2029;
+  return iswprint_l(static_cast<wint_t>(code_point), locale) != 0;
 }
 
 }  // namespace stele::cli
