@@ -1,8 +1,5 @@
 #include "src/server/backup/archiver.h"
 
-#include <fcntl.h>
-#include <sys/stat.h>
-
 #include <algorithm>
 #include <cstdlib>
 #include <optional>
@@ -11,9 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/stele.pb.h"
 #include "spdlog/spdlog.h"
-#include "src/base/sha256.h"
 #include "src/base/text/printable.h"
-#include "src/base/text/text_file.h"
 #include "src/server/backup/leader_source.h"
 #include "src/storage/archive/losses.h"
 #include "src/storage/archive/source_time.h"
@@ -25,17 +20,6 @@ namespace {
 constexpr absl::Duration kPollInterval = absl::Milliseconds(200);
 constexpr absl::Duration kRetryPauseMax = absl::Seconds(5);
 constexpr absl::Duration kLastUploadTime = absl::Seconds(2);
-
-// The same after a restart or a rename, and different in a copy of the files or on a new system. An
-// exact copy of a machine is told apart by its claim.
-std::string PlaceOf(const std::string& directory) {
-  struct statx found {};
-  if (statx(AT_FDCWD, directory.c_str(), 0, STATX_INO | STATX_BTIME, &found) != 0) return "";
-  return Sha256Of(absl::StrCat(found.stx_ino, " ", found.stx_btime.tv_sec, " ",
-                               found.stx_btime.tv_nsec, " ",
-                               text::ReadTextFile("/etc/machine-id").value_or("")))
-      .substr(0, 8);
-}
 
 // Tells a restore from the former URL that its settings are obsolete. That storage may be gone, so
 // there is one short attempt. Returns whether it succeeded.
@@ -144,7 +128,8 @@ void Archiver::RememberKey(const std::string& path) {
 void Archiver::Run() {
   process_.self.set_run(absl::StrCat(absl::Hex(member_.host->RandomId())));
   process_.self.set_member_id(member_.facts->member_id());
-  process_.self.set_place(PlaceOf(member_.store_dir));
+  StorePlace place(member_.disk->files(), member_.store_dir);
+  process_.self.set_place(place.id());
   process_.cluster_id = member_.facts->cluster_id();
   process_.is_forced = member_.is_forced;
   process_.forced_index = member_.forced_index;
@@ -163,9 +148,12 @@ void Archiver::Run() {
       }
       if (settings.config) {
         former = settings.config;
-        Lead(settings);
+        Lead(settings, &place);
       }
     }
+    // If the whole cluster was moved, that leader notices it.
+    const std::uint64_t leader = member_.raft->facts().leader;
+    if (config_version_ != 0 && leader != 0 && leader != process_.self.member_id()) place.Record();
     if (config_version_ == 0 || !member_.raft->facts().is_leader) {
       const std::lock_guard lock(mutex_);
       leads_ = false;
@@ -177,7 +165,8 @@ void Archiver::Run() {
   }
 }
 
-void Archiver::Lead(const BackupSettings& settings) {
+void Archiver::Lead(const BackupSettings& settings, StorePlace* place) {
+  process_.has_moved = place->has_changed();
   // The upload without a quorum outlasts a stop and the leadership, and FinishArchive does not.
   std::optional<absl::Duration> leave_by;
   const auto is_cancelled = [&] {
@@ -212,7 +201,9 @@ void Archiver::Lead(const BackupSettings& settings) {
               settings.is_newly_restored ? std::optional(settings.restored) : std::nullopt});
     }
     if (auto result = verifier_.TakeResult()) uploader->Accept(*std::move(result));
-    return uploader->Step(hurries);
+    absl::StatusOr<bool> more = uploader->Step(hurries);
+    if (more.ok() && !uploader->is_claiming()) place->Record();
+    return more;
   };
   const absl::Duration interval = absl::Milliseconds(settings.config->interval_ms());
   absl::Duration retry_pause = absl::Milliseconds(50);

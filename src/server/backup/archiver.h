@@ -13,6 +13,7 @@
 #include "absl/time/time.h"
 #include "src/server/backup/backup_member.h"
 #include "src/server/backup/backup_settings.h"
+#include "src/server/backup/place.h"
 #include "src/server/backup/verifier.h"
 #include "src/storage/archive/uploader.h"
 
@@ -43,7 +44,7 @@ class Archiver {
  private:
   void Run();
   // Until the term, the configuration or the member ends.
-  void Lead(const BackupSettings& settings);
+  void Lead(const BackupSettings& settings, StorePlace* place);
   void RememberKey(const std::string& path);
   void Note(const absl::Status& status, const std::optional<archive::Uploader>& uploader);
   void Pause(absl::Duration duration);

@@ -82,7 +82,8 @@ absl::StatusOr<Ownership::Fork> Ownership::Claim() {
   stelepb::ArchiveWriter& writer = *progress_.mutable_writer();
   const absl::Status marked = ReadMarker(&storage_, /*creates=*/false).status();
   if (!marked.ok()) return marked;
-  if (writer.member_id() == self.member_id() && writer.place() != self.place()) {
+  if (deps_.process->has_moved ||
+      (writer.member_id() == self.member_id() && writer.place() != self.place())) {
     return Fork(Origin::MOVED);
   }
   // The cluster knows the claim before the storage does, so that a later leader can finish it.

@@ -55,6 +55,7 @@ struct UploadProcess {
   std::uint64_t cluster_id = 0;
   bool is_forced = false;  // the cluster began with --force-new-cluster
   bool is_drill = false;   // it was restored with --drill
+  bool has_moved = false;  // its files were moved or copied since it last had a leader
   // The survivor's last entry, if the cluster was forced and that is known.
   std::uint64_t forced_index = 0;
   // When it last read the lineage as the owner, by ElapsedMs.

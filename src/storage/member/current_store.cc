@@ -74,7 +74,8 @@ absl::Status CurrentStore::RemoveLeftovers(const std::string& keep) {
   const absl::StatusOr<std::vector<std::string>> entries = fs_->List(dir_);
   if (!entries.ok()) return entries.status();
   for (const std::string& entry : *entries) {
-    if (entry == kStorePointerName || entry == opened_->name || entry == keep) continue;
+    if (entry == kStorePointerName || entry == kPlaceName) continue;
+    if (entry == opened_->name || entry == keep) continue;
     if (absl::Status status = fs_->RemoveTree(PathOf(entry)); !status.ok()) return status;
   }
   return absl::OkStatus();

@@ -34,6 +34,8 @@
 
 namespace stele::server {
 
+// Below store(): where the directory was when the member last took part in a backup.
+inline constexpr char kPlaceName[] = "PLACE";
 // Below store(): the file that names the store in force, and the first store.
 inline constexpr char kStorePointerName[] = "CURRENT";
 inline constexpr char kFirstStoreName[] = "store-0";

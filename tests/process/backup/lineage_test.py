@@ -56,6 +56,44 @@ class CopiesTest(LineageCase):
         self.assertIn("Removed", self.at_url("prune", "--archive-id", copied, "--yes").stdout)
         self.await_states("production")
 
+    def test_so_does_a_copy_in_which_another_member_leads(self):
+        members = self.bootstrap(3)
+        self.enable(members[0])
+        self.put_archived(members[0], "k", "production")
+        followers = [each for each in members if not each.leads()]
+        for member in followers:
+            member.stop()
+        members.stop()
+        for member in followers:
+            member.start(
+                f"--data-dir={shutil.copytree(member.data_dir, f'{member.data_dir}-copy')}")
+        self.put_archived(followers[0], "k", "experiment")
+        members.stop()
+        members.start()
+        self.await_states("production", "copy")
+        self.assertEqual(self.archived_value("k"), "production")
+
+    def test_a_follower_that_was_moved_continues_the_archive(self):
+        members = self.bootstrap(3)
+        self.enable(members[0])
+        moved = next(each for each in members if not each.leads())
+        place = moved.data_dir / "member/store/PLACE"
+        moved.wait_until("recorded its place", place.exists)
+        former = place.read_bytes()
+        moved.stop()
+        shutil.copytree(moved.data_dir.rename(self.root / "former"), moved.data_dir)
+        moved.start().wait_until("recorded its new place", lambda: place.read_bytes() != former)
+        target = moved.call("maintenance/status")["header"]["member_id"]
+
+        def leads():
+            for member in members:
+                member.try_call("maintenance/transfer-leadership", targetID=target)
+            return moved.leads()
+
+        moved.wait_until("became the leader", leads)
+        self.put_archived(moved, "k", "as the leader")
+        self.await_states("production")
+
     def test_a_stale_copy_does_not_supersede_a_stopped_production(self):
         member = self.production()
         member.stop()
