@@ -194,13 +194,13 @@ absl::Status Listeners::ServeClients() {
 }
 
 void Listeners::CloseClientPorts(absl::Duration patience) {
-  client_front_->GracefulStop(patience);
+  if (client_front_ != nullptr) client_front_->GracefulStop(patience);
   if (http_front_ != nullptr) http_front_->GracefulStop(patience);
 }
 
 void Listeners::CloseOtherPorts() {
   if (metrics_front_ != nullptr) metrics_front_->Stop();
-  peer_front_->Stop();
+  if (peer_front_ != nullptr) peer_front_->Stop();
 }
 
 }  // namespace stele::server

@@ -6,6 +6,7 @@ usage: secure_start_test.py --server STELED [TEST...]
 import os
 import pathlib
 import shutil
+import socket
 import subprocess
 import sys
 import unittest
@@ -16,6 +17,15 @@ from members import MembersTest
 from metrics_page import scrape
 from secure_members import SecureTest, free_address, plain_environment
 from shards import ShardLoader
+
+
+class UsedPortTest(SecureTest):
+    def test_a_used_client_peer_or_join_port_ends_the_start_with_an_error(self):
+        for offset in 0, 1, 3:
+            member = self.member("--init")
+            with socket.create_server(("127.0.0.1", int(member.address.split(":")[1]) + offset)):
+                self.assertEqual(member.start().wait_for_exit(), 1, member.log())
+            self.assertIn("Address already in use", member.log())
 
 
 class StartTest(SecureTest):
