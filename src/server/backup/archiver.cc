@@ -130,6 +130,7 @@ void Archiver::Run() {
   process_.self.set_member_id(member_.facts->member_id());
   StorePlace place(member_.disk->files(), member_.store_dir);
   process_.self.set_place(place.id());
+  const std::int64_t started_ms = member_.host->UnixMilliseconds();
   process_.cluster_id = member_.facts->cluster_id();
   process_.is_forced = member_.is_forced;
   process_.forced_index = member_.forced_index;
@@ -151,9 +152,12 @@ void Archiver::Run() {
         Lead(settings, &place);
       }
     }
-    // If the whole cluster was moved, that leader notices it.
-    const std::uint64_t leader = member_.raft->facts().leader;
-    if (config_version_ != 0 && leader != 0 && leader != process_.self.member_id()) place.Record();
+    // An upload since this start shows that a leader has settled whose archive it is.
+    if (!place.is_recorded() &&
+        BackupSettings::Of(*member_.reader->Serializable()).progress.newest_time_ms() >
+            started_ms) {
+      place.Record();
+    }
     if (config_version_ == 0 || !member_.raft->facts().is_leader) {
       const std::lock_guard lock(mutex_);
       leads_ = false;
@@ -167,6 +171,9 @@ void Archiver::Run() {
 
 void Archiver::Lead(const BackupSettings& settings, StorePlace* place) {
   process_.has_moved = place->has_changed();
+  process_.may_be_copy |= !place->is_recorded() && !process_.has_moved &&
+                          settings.is_progress_current &&
+                          settings.progress.writer().member_id() != process_.self.member_id();
   // The upload without a quorum outlasts a stop and the leadership, and FinishArchive does not.
   std::optional<absl::Duration> leave_by;
   const auto is_cancelled = [&] {

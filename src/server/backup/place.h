@@ -15,6 +15,7 @@ class StorePlace {
   // The same after a restart or a rename, and different in a copy of the files or on a new system.
   // An exact copy of a machine is told apart by its claim. Empty if unknown.
   const std::string& id() const { return id_; }
+  bool is_recorded() const { return recorded_ == id_; }
   // Whether the directory has the record of another place.
   bool has_changed() const { return !recorded_.empty() && recorded_ != id_; }
   void Record();

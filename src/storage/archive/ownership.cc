@@ -176,10 +176,16 @@ absl::Status Ownership::Object(Lineage* lineage) const {
   const std::optional<std::int64_t> watched_ms = deps_.process->watched_ms;
   const bool was_present = watched_ms && source_.ElapsedMs() - *watched_ms < kAbsenceMs;
   for (const Origin& other : Newcomers(*lineage, progress_)) {
-    const bool is_fresh_copy = other.cause() == Origin::MOVED &&
-                               std::abs(source_.NowMs() - other.time_ms()) < kCopyHeadStartMs;
-    const Objection objection =
-        was_present || is_fresh_copy ? Objection::kOutlived : Objection::kDisputed;
+    bool is_copy =
+        was_present && !(deps_.process->may_be_copy && other.cause() == Origin::DIVERGED);
+    if (!is_copy && other.cause() == Origin::MOVED &&
+        std::abs(source_.NowMs() - other.time_ms()) < kCopyHeadStartMs) {
+      // One that has taken writes may be production, which has moved away from these files.
+      const absl::StatusOr<Catalog> catalog = Archive(*deps_.location, other.id()).List();
+      if (!catalog.ok()) return catalog.status();
+      is_copy = std::max(catalog->Newest().revision, other.revision()) <= other.fork_revision();
+    }
+    const Objection objection = is_copy ? Objection::kOutlived : Objection::kDisputed;
     absl::Status status = Publish(NameOf(objection, other.id(), own), lineage);
     if (!status.ok()) return status;
   }

@@ -53,9 +53,10 @@ class UploadSource {
 struct UploadProcess {
   stelepb::ArchiveWriter self;  // without tokens
   std::uint64_t cluster_id = 0;
-  bool is_forced = false;  // the cluster began with --force-new-cluster
-  bool is_drill = false;   // it was restored with --drill
-  bool has_moved = false;  // its files were moved or copied since it last had a leader
+  bool is_forced = false;    // the cluster began with --force-new-cluster
+  bool is_drill = false;     // it was restored with --drill
+  bool has_moved = false;    // its files were moved or copied since the last upload it saw
+  bool may_be_copy = false;  // it has claimed an archive without knowing whether they were
   // The survivor's last entry, if the cluster was forced and that is known.
   std::uint64_t forced_index = 0;
   // When it last read the lineage as the owner, by ElapsedMs.

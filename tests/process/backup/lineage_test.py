@@ -11,6 +11,7 @@ import sys
 import unittest
 
 from archive_case import ArchiveCase, compact, contents, flip_a_bit, now, option, put, revision_of
+from members import start_all
 from storages import Directory
 
 
@@ -38,16 +39,33 @@ class LineageCase(ArchiveCase):
 
 
 class CopiesTest(LineageCase):
-    def test_a_copy_that_starts_first_leaves_the_archive_to_the_original(self):
-        member = self.production()
+    def stop_and_copy(self, member):
         member.stop()
         (clone,) = self.prepare(1)
         shutil.copytree(member.data_dir, clone.data_dir, symlinks=True)
-        clone.start()
-        self.put_archived(clone, "k", "experiment")
+        return clone
+
+    def await_place(self, member):
+        place = member.data_dir / "member/store/PLACE"
+        member.wait_until("recorded its place",
+                          lambda: put(member, "other", "v") and place.exists())
+        return place
+
+    def stop_followers_first(self, members):
+        """Returns them."""
+        followers = [each for each in members if not each.leads()]
+        for member in *followers, *members:
+            member.stop()
+        return followers
+
+    def test_a_copy_that_starts_first_leaves_the_archive_to_the_original(self):
+        member = self.production()
+        clone = self.stop_and_copy(member).start()
+        self.await_states("superseded", "production")
         self.assertIn("moved or copied", self.at_url("get", "k").stderr)
         member.start()
         own, copied = self.await_states("production", "copy")
+        self.put_archived(clone, "k", "experiment")
         self.assertEqual(self.archived_value("k"), "production")
         self.await_problem(clone, "--take-over")
         clone.stop()
@@ -56,33 +74,59 @@ class CopiesTest(LineageCase):
         self.assertIn("Removed", self.at_url("prune", "--archive-id", copied, "--yes").stdout)
         self.await_states("production")
 
-    def test_so_does_a_copy_in_which_another_member_leads(self):
+    def test_so_does_one_that_reaches_the_url_under_another_leader(self):
         members = self.bootstrap(3)
         self.enable(members[0])
+        for member in members:
+            self.await_place(member)
         self.put_archived(members[0], "k", "production")
-        followers = [each for each in members if not each.leads()]
-        for member in followers:
+        self.stop_followers_first(members)
+        away = self.storage.path.rename(self.root / "away")
+        for member in members:
+            copy = shutil.copytree(member.data_dir, f"{member.data_dir}-copy")
+            member.flags.append(f"--data-dir={copy}")
+        followers = self.stop_followers_first(members.start())
+        away.rename(self.storage.path)
+        start_all(followers)
+        self.await_states("superseded", "production")
+        for member in members:
             member.stop()
-        members.stop()
-        for member in followers:
-            member.start(
-                f"--data-dir={shutil.copytree(member.data_dir, f'{member.data_dir}-copy')}")
-        self.put_archived(followers[0], "k", "experiment")
-        members.stop()
+            member.flags.pop()
         members.start()
         self.await_states("production", "copy")
-        self.assertEqual(self.archived_value("k"), "production")
+
+    def test_former_directories_do_not_displace_a_moved_cluster_with_writes(self):
+        former = self.production()
+        self.put_archived(self.stop_and_copy(former).start(), "k", "moved")
+        former.start()
+        self.await_states("disputed", "disputed")
+        self.assert_restore_fails("choose one with --archive-id")
+
+    def test_an_owner_that_may_be_a_copy_calls_no_other_one_a_copy(self):
+        members = [self.production()]
+        other = self.stop_and_copy(members[0])
+        members[0].start().ready()
+        for _ in range(2):
+            members.append(self.add(members))
+        followers = self.stop_followers_first(members)
+        for member in followers:  # as in a directory of release 0.5.0
+            (member.data_dir / "member/store/PLACE").unlink(missing_ok=True)
+        start_all(followers)
+        self.put_archived(followers[0], "k", "newer")
+        other.start()
+        followers[0].wait_until("objected", lambda: any(self.storage.path.glob("*/*-disputed-*")))
+        self.await_states("disputed", "disputed")
 
     def test_a_follower_that_was_moved_continues_the_archive(self):
         members = self.bootstrap(3)
         self.enable(members[0])
         moved = next(each for each in members if not each.leads())
-        place = moved.data_dir / "member/store/PLACE"
-        moved.wait_until("recorded its place", place.exists)
+        place = self.await_place(moved)
         former = place.read_bytes()
         moved.stop()
         shutil.copytree(moved.data_dir.rename(self.root / "former"), moved.data_dir)
-        moved.start().wait_until("recorded its new place", lambda: place.read_bytes() != former)
+        put(moved.start().ready(), "k", "as a follower")
+        moved.wait_until("recorded its new place", lambda: place.read_bytes() != former)
         target = moved.call("maintenance/status")["header"]["member_id"]
 
         def leads():
