@@ -84,7 +84,10 @@ absl::StatusOr<Ownership::Fork> Ownership::Claim() {
   if (!marked.ok()) return marked;
   if (deps_.process->has_moved ||
       (writer.member_id() == self.member_id() && writer.place() != self.place())) {
-    return Fork(Origin::MOVED);
+    // Another's claim shows that the original files have run since, even if they uploaded nothing.
+    const absl::StatusOr<std::string> claim = storage_.Get(ClaimName(writer.token()));
+    if (!claim.ok() && !absl::IsNotFound(claim.status())) return claim.status();
+    return Fork(claim.ok() && *claim != writer.next_token() ? Origin::DIVERGED : Origin::MOVED);
   }
   // The cluster knows the claim before the storage does, so that a later leader can finish it.
   if (writer.next_token().empty()) writer.set_next_token(own_token_ = source_.NewId());

@@ -102,6 +102,16 @@ class CopiesTest(LineageCase):
         self.await_states("disputed", "disputed")
         self.assert_restore_fails("choose one with --archive-id")
 
+    def test_a_copy_is_no_move_if_the_original_ran_too_briefly_to_upload(self):
+        member = self.production()
+        self.enable(member, "--interval=1h")  # so that a claim takes seconds
+        clone = self.stop_and_copy(member)
+        member.start().wait_until("claimed", lambda: any(self.storage.path.glob("claims/[!.]*")))
+        put(member, "k", "newer")
+        member.end()
+        clone.start()
+        self.await_states("disputed", "disputed")
+
     def test_an_owner_that_may_be_a_copy_calls_no_other_one_a_copy(self):
         members = [self.production()]
         other = self.stop_and_copy(members[0])
