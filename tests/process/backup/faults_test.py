@@ -126,7 +126,8 @@ class FaultsTest(ArchiveCase):
         load.end()
         self.await_archived(members[0])
         status = self.status(members[0])
-        self.assertEqual((status["oldest_revision"], status["gaps"]), (1, 0))
+        logs = "".join(f"\n{each.name}:\n{each.log_path.read_text()}" for each in members)
+        self.assertEqual((status["oldest_revision"], status["gaps"]), (1, 0), f"{status}{logs}")
         self.ask_ok(members[0], "backup", "verify", "--all")
         for revision in random.Random(1).sample(range(2, load.revision), 20):
             self.check_restore(members[0], load, revision, status["archive_id"])
