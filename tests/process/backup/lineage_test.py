@@ -22,6 +22,12 @@ class LineageCase(ArchiveCase):
         self.put_archived(member, "k", "production")
         return member
 
+    def stop_and_copy(self, member):
+        member.stop()
+        (clone,) = self.prepare(1)
+        shutil.copytree(member.data_dir, clone.data_dir, symlinks=True)
+        return clone
+
     def restore_snapshot(self):
         (member,) = self.prepare(1)
         self.run_ok("snapshot", "restore", self.root / "snapshot", f"--name={member.name}",
@@ -39,12 +45,6 @@ class LineageCase(ArchiveCase):
 
 
 class CopiesTest(LineageCase):
-    def stop_and_copy(self, member):
-        member.stop()
-        (clone,) = self.prepare(1)
-        shutil.copytree(member.data_dir, clone.data_dir, symlinks=True)
-        return clone
-
     def await_place(self, member):
         place = member.data_dir / "member/store/PLACE"
         member.wait_until("recorded its place",
@@ -150,9 +150,7 @@ class CopiesTest(LineageCase):
 
     def test_a_stale_copy_does_not_supersede_a_stopped_production(self):
         member = self.production()
-        member.stop()
-        (clone,) = self.prepare(1)
-        shutil.copytree(member.data_dir, clone.data_dir, symlinks=True)
+        clone = self.stop_and_copy(member)
         member.start()
         self.put_archived(member, "k", "newer")
         member.stop()
@@ -366,9 +364,7 @@ class OldSettingsTest(LineageCase):
         member = self.production()
         self.assertNotIn("not recorded", self.leave_and_return(member).stderr)
         self.await_states("superseded", "production")
-        member.stop()
-        (clone,) = self.prepare(1)
-        shutil.copytree(member.data_dir, clone.data_dir, symlinks=True)
+        clone = self.stop_and_copy(member)
         member.start()
         self.put_archived(member, "k", "newer")
         member.stop()
