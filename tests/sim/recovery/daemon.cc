@@ -32,7 +32,7 @@ Daemon::Daemon(const std::vector<std::string>& arguments, Dependencies deps)
               .memory_budget = server::PlanMemory(server::kCacheBytesMin, 0, std::nullopt),
               .apply_rule = deps_.program.apply_rule},
       network_(deps_.switchboard, {deps_.machine, scheduler_}, &host_) {
-  lifecycle_.set_on_removed([this] { AskToStop(); });
+  lifecycle_.set_on_removed([this] { host_.Notify(); });
   lifecycle_.set_start_over([this] { End(/*starts_over=*/true); });
   host_.StartWorker("main", [this] { Main(); });
 }
@@ -70,7 +70,7 @@ absl::Status Daemon::Start() {
     return MakeMember();
   };
   return server::StartMember(
-      options_, {&host_, deps_.disk->files(), [this](auto...) { return stop_asked_; }, make_member,
+      options_, {&host_, deps_.disk->files(), [this](auto...) { return IsEnding(); }, make_member,
                  [this] { return ServePeers(); }, absl::OkStatus});
 }
 
@@ -114,14 +114,13 @@ void Daemon::Main() {
   if (serves) {
     deps_.switchboard->Listen(url, {deps_.machine, scheduler_, client_methods_.get()});
   }
-  while (is_ready_ && !stop_asked_) host_.Wait(absl::Hours(1));
+  while (is_ready_ && !IsEnding()) host_.Wait(absl::Hours(1));
   const auto close_client_port = [&] {
     is_ready_ = false;
     if (serves) deps_.switchboard->Close(url);
   };
   if (lifecycle_.raft_runs()) member_->Stop(close_client_port, [] {});
   if (lifecycle_.removed()) {
-    stop_asked_ = false;  // that was the member's own signal
     if (member_->Return([this] { return stop_asked_; })) End(/*starts_over=*/true);
     spdlog::critical("{}", member_->RemovedMessage());
   } else if (!status.ok() && !absl::IsCancelled(status)) {

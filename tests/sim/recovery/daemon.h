@@ -71,6 +71,7 @@ class Daemon {
 
  private:
   void Main();
+  bool IsEnding() const { return stop_asked_ || (lifecycle_.removed() && lifecycle_.raft_runs()); }
   absl::Status Start();
   absl::StatusOr<server::ClusterMember*> MakeMember();
   absl::Status ServePeers();
