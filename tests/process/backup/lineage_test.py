@@ -137,14 +137,7 @@ class CopiesTest(LineageCase):
         shutil.copytree(moved.data_dir.rename(self.root / "former"), moved.data_dir)
         put(moved.start().ready(), "k", "as a follower")
         moved.wait_until("recorded its new place", lambda: place.read_bytes() != former)
-        target = moved.call("maintenance/status")["header"]["member_id"]
-
-        def leads():
-            for member in members:
-                member.try_call("maintenance/transfer-leadership", targetID=target)
-            return moved.leads()
-
-        moved.wait_until("became the leader", leads)
+        moved.take_leadership(members)
         self.put_archived(moved, "k", "as the leader")
         self.await_states("production")
 

@@ -57,14 +57,7 @@ class SizeTest(DeclaredCase):
 
     def test_a_majority_leaves_at_once_with_the_leader(self):
         first, *others = self.running(3)
-        last = others[-1].call("maintenance/status")["header"]["member_id"]
-
-        def leads():
-            for pod in first, others[0]:
-                pod.try_call("maintenance/transfer-leadership", targetID=last)
-            return first.call("maintenance/status").get("leader") == last
-
-        eventually(leads, "the last pod does not become the leader")
+        others[-1].take_leadership([first, others[0]])
         RECORDS[SIZE] = [1]
         self.stop(others)
         self.expect_members(first, 1)

@@ -95,6 +95,17 @@ class Member(MemberProcess):
         status = self.call("maintenance/status")
         return status.get("leader") == status["header"]["member_id"]
 
+    def take_leadership(self, members):
+        """Asks all of `members` until it has worked, because the leader may change meanwhile."""
+        target = self.call("maintenance/status")["header"]["member_id"]
+
+        def has_taken():
+            for member in members:
+                member.try_call("maintenance/transfer-leadership", targetID=target)
+            return self.leads()
+
+        self.wait_until("became the leader", has_taken)
+
     def metric(self, name, **labels):
         return scrape(self.address).value(name, **labels)
 
