@@ -59,6 +59,8 @@ class DirectoryStorage final : public ObjectStorage {
     const std::string path = PathOf(name);
     absl::Status status = MakeFolders(&fs_, root_, draft_name);
     if (status.ok()) status = WriteDraft(draft, bytes);
+    // If the mount goes or returns at any time after the draft, this or the rename fails.
+    if (status.ok() && name != kMarkerName) status = CheckMounted();
     if (status.ok()) status = MakeFolders(&fs_, root_, name);
     if (status.ok()) status = fs_.Rename(draft, path);
     if (status.ok()) return fs_.SyncDir(path.substr(0, path.rfind('/')) + "/.");
@@ -121,6 +123,12 @@ class DirectoryStorage final : public ObjectStorage {
 
  private:
   std::string PathOf(const std::string& name) const { return absl::StrCat(root_, "/", name); }
+
+  absl::Status CheckMounted() {
+    absl::Status found = fs_.FileSize(PathOf(kMarkerName)).status();
+    if (!absl::IsNotFound(found)) return found;
+    return absl::NotFoundError(kMarkerMissing);
+  }
 
   absl::Status WriteDraft(const std::string& path, std::string_view bytes) {
     const Descriptor created(::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0640));

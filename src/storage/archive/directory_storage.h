@@ -8,6 +8,13 @@
 
 namespace stele::archive {
 
+// This object tells an archive's location from the empty directory under a missing mount. A
+// directory without it takes no other object.
+inline constexpr char kMarkerName[] = "stele-backup";
+inline constexpr char kMarkerMissing[] =
+    "the backup's location lacks its marker `stele-backup`; mount it, or if it was emptied, "
+    "run `stele backup enable` again";
+
 // `root` is never created, because it may be a mount that is missing. If it is on the file system
 // of `data_dir`, which may be empty, uploads stop while the store still has room.
 std::unique_ptr<ObjectStorage> OpenDirectoryStorage(std::string root, std::string data_dir);

@@ -20,7 +20,6 @@ namespace {
 
 constexpr absl::string_view kFileScheme = "file://";
 constexpr absl::string_view kS3Scheme = "s3://";
-constexpr char kMarkerName[] = "stele-backup";
 
 bool IsMadeOf(const std::string& text, std::string_view others) {
   return std::ranges::all_of(text, [others](char c) {
@@ -153,11 +152,7 @@ absl::StatusOr<Location> OpenLocation(stelepb::BackupConfig config, const Access
 absl::StatusOr<std::string> ReadMarker(ObjectStorage* storage, bool creates) {
   absl::StatusOr<std::string> marker = storage->Get(kMarkerName);
   if (!absl::IsNotFound(marker.status())) return marker;
-  if (!creates) {
-    return absl::NotFoundError(
-        "the backup's location lacks its marker `stele-backup`; mount it, or if it was emptied, "
-        "run `stele backup enable` again");
-  }
+  if (!creates) return absl::NotFoundError(kMarkerMissing);
   marker = RandomId() + "\n";
   const absl::Status written = storage->Put(kMarkerName, *marker);
   return written.ok() ? marker : written;

@@ -12,7 +12,7 @@ import threading
 import time
 import unittest
 
-from archive_case import ArchiveCase, contents, option, revision_of
+from archive_case import ArchiveCase, contents, option, put, revision_of
 from etcdctl_cluster import JUDGES_SPEED
 from gateway_client import b64
 from members import EARLY_SNAPSHOTS
@@ -137,6 +137,42 @@ class FaultsTest(ArchiveCase):
 
     def test_random_revisions_from_s3(self):
         self.survive_faults(self.other_storage(), failure_rate=0.05)
+
+    def test_a_mount_that_goes_during_an_upload_leaves_no_gap(self):
+        directory = self.use(Directory(self.root))
+        (member,) = self.bootstrap(1)
+        self.enable(member, "--checkpoint-bytes=100000")
+        for turn in range(round(40 * SCALE)):
+            put(member, "large", os.urandom(500_000).hex())
+            time.sleep(turn % 10 * 0.02)  # each turn meets another phase of the upload
+            directory.fail()
+            time.sleep(0.1)  # an upload that has begun goes on
+            directory.recover()
+            self.await_archived(member)
+        self.assertEqual([path for path in self.root.glob("mount-point-*/[!.]*/**/*")
+                          if path.is_file()], [])
+        self.assertEqual(self.status(member)["gaps"], 0)
+        self.ask_ok(member, "backup", "verify", "--all")
+
+    def test_a_leader_that_caught_up_by_snapshot_reports_the_gap(self):
+        directory = self.use(Directory(self.root))
+        members = self.bootstrap(3, EARLY_SNAPSHOTS)
+        behind, _, leader = sorted(members, key=lambda each: each.leads())
+        self.enable(leader)
+        behind.stop()
+        for value in range(100):
+            put(leader, "k", str(value))
+        self.await_archived(leader)
+        directory.fail()
+        for value in range(100):
+            put(leader, "k", str(value))
+        behind.start().ready().take_leadership(members)
+        directory.recover()
+        put(behind, "k", "last")
+        self.await_archived(behind)
+        self.assertEqual(self.status(behind)["gaps"], 1)
+        self.assert_fails(self.ask(behind, "backup", "verify"), "gap from revision 101")
+        self.assertEqual(self.archived_value("k"), "last")
 
     def test_losing_all_disks_loses_at_most_the_interval(self):
         interval = 10 if SCALE == 1 else 4
