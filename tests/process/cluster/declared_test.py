@@ -14,7 +14,6 @@ from members import MembersTest, start_all
 from name_server import RECORDS, use_own_name_server
 from start_test import StartCase
 from stopped_thread import stopped_thread
-from waiting import eventually
 
 SIZE = "_replicas._tcp.store-size.test"
 
