@@ -55,6 +55,10 @@ function(stele_sim_run name)
   if(NOT STELE_SANITIZE AND NOT STELE_SLOW_CHECKS AND
      (STELE_PLANTED_BUGS OR NOT name MATCHES planted))
     stele_add_test(${name} LABELS sim WEIGHT 4 COMMAND ${ARGN})
+    # The time limit of a long run assumes a core for each of its threads.
+    if(LONG IN_LIST ARGN)
+      set_property(TEST ${name} PROPERTY PROCESSORS 6)
+    endif()
   endif()
 endfunction()
 
