@@ -1,8 +1,18 @@
 #include "src/fleet/engine/docker_api.h"
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 
 namespace stele::fleet {
+namespace {
+
+// podman fails a read with 500 if a container is removed after the call has found it.
+bool HasMetRemoval(const absl::StatusOr<HttpResponse>& response) {
+  return response.ok() && response->code == 500 &&
+         absl::StrContains(response->body, "no such container");
+}
+
+}  // namespace
 
 absl::Status Explained(const absl::Status& status, const std::string& what) {
   if (status.ok() || absl::IsUnavailable(status)) return status;
@@ -30,7 +40,11 @@ absl::StatusOr<HttpResponse> DockerApi::PerformInServedVersion(HttpCall call) co
 
 absl::StatusOr<Json> DockerApi::Call(HttpCall call) const {
   if (call.timeout == absl::ZeroDuration() && !call.on_data) call.timeout = kCallTimeout;
-  const absl::StatusOr<HttpResponse> response = PerformInServedVersion(std::move(call));
+  constexpr int kRepeatsMax = 3;
+  absl::StatusOr<HttpResponse> response = PerformInServedVersion(call);
+  for (int i = 0; i < kRepeatsMax && call.method == "GET" && HasMetRemoval(response); ++i) {
+    response = PerformInServedVersion(call);
+  }
   if (!response.ok()) {
     return absl::UnavailableError(absl::StrCat("the container engine at ", socket_,
                                                " does not answer (", response.status().message(),

@@ -259,7 +259,9 @@ class BackupRun {
 
   absl::Status WriteDump(const fs::path& path) const {
     ExecRequest request = {.job = volumes_.front().backup_job, .command = policy_.dump};
-    for (const Container& each : context_.docker.List().value_or(std::vector<Container>())) {
+    const absl::StatusOr<std::vector<Container>> containers = context_.docker.List();
+    if (!containers.ok()) return containers.status();
+    for (const Container& each : *containers) {
       if (each.state == Container::State::kRunning && JobOfInstance(each.instance) == request.job) {
         request.instance = each.instance;
       }

@@ -92,6 +92,16 @@ class EnginesTest(AgentCase):
         # The next periodic listing is 10 s away.
         self.wait_until(lambda: "exited with code 1" in self.agent_log(), limit=7)
 
+    def test_a_read_that_meets_the_removal_of_a_container_is_repeated(self):
+        self.start_agent()
+        self.run_job()
+        self.wait_for_state("ready")
+        self.engine.log_lines = [b"last words\n"]
+        self.engine.races_with_removal = True
+        self.engine.end_container(1, "2026-01-01T00:00:05Z")
+        self.assertIn("last words", self.fleet("logs", "job"))
+        self.assertFalse(self.engine.races_with_removal)
+
     def test_no_health_command_starts_while_the_last_one_hangs(self):
         self.engine.is_command_running = True
         self.start_agent()

@@ -23,6 +23,7 @@ class FakeEngine(socketserver.ThreadingUnixStreamServer):
         self.state = {"Status": "created"}
         self.starts = 0
         self.listings = 0
+        self.races_with_removal = False
         self.commands = 0
         self.is_command_running = False
         self.log_lines = []
@@ -74,6 +75,9 @@ class Call(http.server.BaseHTTPRequestHandler):
     def serve_container(self, engine, action):
         if not engine.labels:
             self.answer({"message": "there is no container"}, 404)
+        elif action == "json" and engine.races_with_removal:
+            engine.races_with_removal = False
+            self.answer({"cause": "no such container", "message": "it is being removed"}, 500)
         elif action == "logs":
             self.answer(b"".join(struct.pack(">BxxxI", 1, len(line)) + line
                                  for line in engine.log_lines))
