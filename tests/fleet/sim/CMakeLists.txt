@@ -6,4 +6,4 @@ stele_library(stele_fleet_sim
 stele_optimize(1 stele_fleet_sim)
 stele_test(stele_fleet_sim_test SOURCES histories_test.cc project_scenarios_test.cc scenarios_test.cc
                                         release_scenarios_test.cc
-           LIBS stele_fleet_sim stele_fleet_health TIMEOUT 1200 LONG_CASES Fleet*Histories.Long)
+           LIBS stele_fleet_sim stele_fleet_health TIMEOUT 1200 LONG_CASES Fleet*Histories.Long*)

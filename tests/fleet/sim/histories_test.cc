@@ -77,7 +77,9 @@ TEST(FleetReleaseHistories, Short) {
   EXPECT_EQ(result.violation, "");
 }
 
-TEST(FleetReleaseHistories, Long) { ExpectNoViolation(1, 2000, RunReleaseHistory); }
+// These histories take the longest, so two processes share the seeds.
+TEST(FleetReleaseHistories, LongFirstHalf) { ExpectNoViolation(1, 1000, RunReleaseHistory); }
+TEST(FleetReleaseHistories, LongSecondHalf) { ExpectNoViolation(1001, 1000, RunReleaseHistory); }
 
 TEST(FleetReleaseHistories, PlantedBugsAreFound) {
   for (const auto& [bug, text] : {std::pair(PlantedBug::kNoOrder, "before its dependencies"),
