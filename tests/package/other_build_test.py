@@ -75,6 +75,8 @@ class OtherBuildTest(MembersTest):
         for first, second in BUILDS, BUILDS[::-1]:
             [leader] = self.bootstrap(1, EARLY_SNAPSHOTS, first)
             write(leader, "before")
+            leader.fill("more", 50)
+            leader.flush()
             leader.fill("more", 200)  # so that the log is released, and a snapshot is sent
             joined = self.add([leader], self.prepare(1, EARLY_SNAPSHOTS, second)[0])
             self.assertIn("installed snapshot", joined.log())

@@ -157,16 +157,19 @@ class FaultsTest(ArchiveCase):
     def test_a_leader_that_caught_up_by_snapshot_reports_the_gap(self):
         directory = self.use(Directory(self.root))
         members = self.bootstrap(3, EARLY_SNAPSHOTS)
-        behind, _, leader = sorted(members, key=lambda each: each.leads())
+        behind, other, leader = sorted(members, key=lambda each: each.leads())
         self.enable(leader)
         behind.stop()
         for value in range(100):
             put(leader, "k", str(value))
         self.await_archived(leader)
+        leader.flush()
+        other.flush()
         directory.fail()
         for value in range(100):
             put(leader, "k", str(value))
         behind.start().ready().take_leadership(members)
+        self.assertIn("installed snapshot", behind.log())
         directory.recover()
         put(behind, "k", "last")
         self.await_archived(behind)

@@ -91,6 +91,9 @@ class RepairTest(MembersTest):
         other = next(each for each in members if each is not member)
         member.fill("key", 10)
         member.end()
+        other.fill("more", 100)
+        for each in set(members) - {member}:
+            each.flush()
         other.fill("more", 200)
         start_all([member])
         self.assertIn("installed snapshot", member.log())
@@ -180,6 +183,8 @@ class UnopenableStoreTest(MembersTest):
 
     def test_the_name_of_an_installed_snapshot_is_missing(self):
         first = self.only_member()
+        first.flush()
+        first.fill("key", 50)
         second = self.add([first])
         self.assertIn("installed snapshot", second.log())
         second.fill("more", 200)

@@ -113,6 +113,11 @@ class Member(MemberProcess):
         """A member serves what a majority has synced, so its own WAL may still lack that."""
         self.wait_until("synced its WAL", lambda: self.metric("stele_wal_unsynced_bytes") == 0)
 
+    def flush(self):
+        """Flushes the store. With EARLY_SNAPSHOTS, the next 20 entries then compact the WAL."""
+        self.count("any")  # a linearizable read waits until the member has applied all writes
+        self.call("maintenance/defragment")
+
     def set_aside(self):
         return sorted(path for pattern in ("member/damaged*", "member/replaced*", "former*")
                       for path in self.data_dir.glob(pattern))
