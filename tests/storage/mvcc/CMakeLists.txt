@@ -23,4 +23,4 @@ stele_test(stele_store_test OPTIMIZED WHOLE SCHEDULE WEIGHT 2 SHORT_SCALE 0.25 T
     test_engines.cc
   LIBS stele_store stele_engine_mem stele_engine_rocks)
 stele_test(stele_space_model_test TIMEOUT 600 SOURCES space_model_test.cc
-  LIBS stele_store stele_engine_rocks LONG_CASES SpaceModelTest.ManySeeds)
+  LIBS stele_store stele_engine_rocks LONG_CASES SpaceModelTest.ManySeeds*)

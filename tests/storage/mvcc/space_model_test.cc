@@ -229,7 +229,11 @@ void RunSeeds(std::uint64_t from, std::uint64_t to) {
 }
 
 TEST(SpaceModelTest, EachKindOfValue) { RunSeeds(0, 12); }
-TEST(SpaceModelTest, ManySeeds) { RunSeeds(12, 240); }
+// A seed takes about 3 s, of which most is waiting, so the seeds are shared between processes.
+TEST(SpaceModelTest, ManySeedsFrom12) { RunSeeds(12, 69); }
+TEST(SpaceModelTest, ManySeedsFrom69) { RunSeeds(69, 126); }
+TEST(SpaceModelTest, ManySeedsFrom126) { RunSeeds(126, 183); }
+TEST(SpaceModelTest, ManySeedsFrom183) { RunSeeds(183, 240); }
 TEST(SpaceModelTest, ReclaimingFailsWhileAReaderHoldsTheData) {
   SpaceWorkload(9).DeleteAllBesideAReader();
 }
