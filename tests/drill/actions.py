@@ -432,8 +432,8 @@ def restore_a_time_after_a_wrong_clock(drill, site):
     wrong_clock(drill, site, 1800)
     wait_until("a write is acknowledged", drill.load.write)
     acknowledged = dict(drill.load.acknowledged)
-    time.sleep(1)  # the point is given in whole seconds
     point = datetime.datetime.now(datetime.timezone.utc).strftime("%FT%TZ")
+    time.sleep(1)  # the point includes its whole second, and the archive needs a write after it
     wait_until("a write is acknowledged", drill.load.write)
     archive = f"--archive-id={site.restorable()['archive_id']}"
     expect_state(site.restored_keys(LOG, archive, f"--to={point}"), drill.load, acknowledged)
