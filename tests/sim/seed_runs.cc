@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <cstdlib>
 #include <ctime>
 #include <mutex>
 #include <thread>
@@ -93,6 +94,10 @@ void Totals::Add(const RunResult& result) {
 
 Totals RunSeeds(const SeedRange& range, const OnFailed& failed) {
   return Runner(range, failed).Run();
+}
+
+bool IsBenchmark() {
+  return std::getenv("STELE_BENCHMARK") != nullptr;  // NOLINT(concurrency-mt-unsafe)
 }
 
 void KeepMemory() {

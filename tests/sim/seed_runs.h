@@ -41,6 +41,9 @@ Totals RunSeeds(const SeedRange& range, const OnFailed& failed);
 // The processor time of the calling thread.
 double ThreadSeconds();
 
+// Whether ./dev bench limits runs the program. Only then does a limit on speed apply.
+bool IsBenchmark();
+
 // For programs that run many worlds: memory that one has freed is kept for the next instead of
 // being given back to the kernel, which costs a twentieth of the time.
 void KeepMemory();

@@ -174,8 +174,9 @@ int RunCi(const Flags& flags) {
   if (!rare.empty()) std::printf("reached too rarely:%s\n", rare.c_str());
   const bool enough_faults = totals.Faults() >= static_cast<std::uint64_t>(share * kFaultsMin);
   if (!enough_faults) std::printf("too few faults\n");
-  if (events < kEventsMin) std::printf("too slow\n");
-  const bool passed = totals.failed == 0 && rare.empty() && enough_faults && events >= kEventsMin;
+  const bool is_slow = IsBenchmark() && events < kEventsMin;
+  if (is_slow) std::printf("too slow\n");
+  const bool passed = totals.failed == 0 && rare.empty() && enough_faults && !is_slow;
   std::printf("%s\n", passed ? "PASSED" : "FAILED");
   return passed ? 0 : 1;
 }

@@ -199,7 +199,7 @@ int RunAll(const Flags& flags) {
   const int rare = runs.totals().Print();
   std::printf("seeds from %llu, %.0f s of faults each, %d members\n",
               static_cast<unsigned long long>(runs.first()), flags.seconds, flags.members);
-  const bool is_slow = flags.ci && runs.totals().EventsASecond() < kCiEventsMin;
+  const bool is_slow = flags.ci && IsBenchmark() && runs.totals().EventsASecond() < kCiEventsMin;
   if (is_slow) std::printf("too slow\n");
   if (runs.failed() == 0 && !is_slow && !(flags.ci && rare > 0)) {
     std::printf("PASSED\n");
