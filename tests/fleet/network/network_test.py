@@ -64,13 +64,16 @@ socket.socket(type=socket.SOCK_DGRAM).sendto(bytes.fromhex(sys.argv[3]),
                                              (sys.argv[1], int(sys.argv[2])))"""
 
 # Arguments: the certificate and its key.
-TLS_SERVER = """import socket, ssl, sys
+TLS_SERVER = """import contextlib, socket, ssl, sys
 context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
 context.load_cert_chain(*sys.argv[1:])
 server = context.wrap_socket(socket.create_server(("", 8443)), server_side=True)
 server.settimeout(60)
 print("listening", flush=True)
-client = server.accept()[0]
+client = None
+while not client:
+    with contextlib.suppress(ssl.SSLError, ConnectionError):
+        client = server.accept()[0]
 client.sendall(b"secure")
 client.recv(1)"""
 
@@ -255,6 +258,8 @@ class NetworkTest(NetworkCase):
                        "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=a.blog.example",
                        "-out", files[0], "-keyout", files[1]])
         server = self.listen(self.blog_app, TLS_SERVER, *files)
+        # The agent checks the port like this, at any time.
+        self.blog_app.python("import socket; socket.create_connection(('127.0.0.1', 8443)).close()")
         with ssl.create_default_context(cafile=files[0]).wrap_socket(
                 socket.create_connection((self.hosts[2].address, 443), timeout=20),
                 server_hostname="a.blog.example") as connection:
