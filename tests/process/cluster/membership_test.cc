@@ -23,6 +23,8 @@ namespace stele::process {
 namespace {
 
 constexpr absl::Duration kPatience = absl::Seconds(20);
+// For a test that keeps a majority down for as long as the machine takes to start processes.
+constexpr RetryingLoad::Options kOutlastsOutage = {.give_up_after = kPatience};
 constexpr int kExitRemoved = 3;
 constexpr char kRemoved[] = "the member has been permanently removed from the cluster";
 
@@ -177,7 +179,7 @@ TEST_F(MembershipTest, AFounderLosesItsDiskAfterItsFlagsHaveGrownWithTheCluster)
 }
 
 TEST_F(MembershipTest, AFounderLosesItsDiskInAPowerLossAfterItsFlagsHaveGrown) {
-  Start(3);
+  Start(3, kOutlastsOutage);
   AddVoter("m3");
   const std::string id = Id(1);
   cluster_->KillAll();
@@ -280,7 +282,7 @@ TEST_F(MembershipTest, AMemberComesBackWhenAllOthersWereReplacedMeanwhile) {
 
 // Some stores were flushed long ago and know of former members only; the logs know better.
 TEST_F(MembershipTest, AMajorityStartsAfterAPowerLossWhateverTheStoresKnow) {
-  Start(3);
+  Start(3, kOutlastsOutage);
   cluster_->process(1).Signal(SIGTERM);
   EXPECT_TRUE(cluster_->process(1).WaitForExit(kPatience).has_value());
   cluster_->Restart(1);
@@ -326,7 +328,7 @@ TEST_F(MembershipTest, AFounderThatLostItsDataIsRepairedByWhoeverIsThere) {
 // It finds somebody who knows of the others from the log alone, or nobody and begins a second
 // cluster, which must end as soon as the first one is there.
 TEST_F(MembershipTest, AFounderThatLostItsDataInAPowerLossIsRepaired) {
-  Start(1);
+  Start(1, kOutlastsOutage);
   for (const char* name : {"m1", "m2"}) AddVoter(name);
   // The last time its flags name a member that was removed.
   for (const bool begins_alone : {false, true, true}) {
@@ -354,8 +356,7 @@ TEST_F(MembershipTest, AFounderThatLostItsDataInAPowerLossIsRepaired) {
 }
 
 TEST_F(MembershipTest, AnEmptiedMemberMayBeStoppedBeforeAnybodyAnswers) {
-  // The others stand still for as long as the machine takes to start and stop a process.
-  Start(3, {.give_up_after = kPatience});
+  Start(3, kOutlastsOutage);
   for (const bool stopped : {false, true}) {
     cluster_->Kill(0);
     std::filesystem::remove_all(cluster_->data_dir(0));
@@ -379,7 +380,7 @@ TEST_F(MembershipTest, AnEmptiedMemberMayBeStoppedBeforeAnybodyAnswers) {
 }
 
 TEST_F(MembershipTest, MembersThatAllMovedFindEachOtherAfterAPowerLoss) {
-  Start(3);
+  Start(3, kOutlastsOutage);
   std::vector<std::string> urls;
   for (const int port : FreePorts(3)) urls.push_back(absl::StrCat("http://127.0.0.1:", port));
   for (const int member : {0, 1, 2}) {
