@@ -1,15 +1,14 @@
 #include "src/fleet/engine/docker_api.h"
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 
 namespace stele::fleet {
 namespace {
 
-// podman fails a read with 500 if a container is removed after the call has found it.
-bool HasMetRemoval(const absl::StatusOr<HttpResponse>& response) {
-  return response.ok() && response->code == 500 &&
-         absl::StrContains(response->body, "no such container");
+// podman fails a read with 500 if any container that the call has found exits or is removed before
+// the answer is complete. The message depends on the step that meets the change.
+bool IsWorthRepeating(const HttpCall& call, const absl::StatusOr<HttpResponse>& response) {
+  return call.method == "GET" && response.ok() && response->code == 500;
 }
 
 }  // namespace
@@ -42,7 +41,7 @@ absl::StatusOr<Json> DockerApi::Call(HttpCall call) const {
   if (call.timeout == absl::ZeroDuration() && !call.on_data) call.timeout = kCallTimeout;
   constexpr int kRepeatsMax = 3;
   absl::StatusOr<HttpResponse> response = PerformInServedVersion(call);
-  for (int i = 0; i < kRepeatsMax && call.method == "GET" && HasMetRemoval(response); ++i) {
+  for (int i = 0; i < kRepeatsMax && IsWorthRepeating(call, response); ++i) {
     response = PerformInServedVersion(call);
   }
   if (!response.ok()) {

@@ -102,6 +102,15 @@ class EnginesTest(AgentCase):
         self.assertIn("last words", self.fleet("logs", "job"))
         self.assertFalse(self.engine.races_with_removal)
 
+    def test_a_listing_that_meets_the_exit_of_a_container_is_repeated(self):
+        self.start_agent()
+        self.run_job()
+        self.wait_for_state("ready")
+        self.engine.log_lines = [b"last words\n"]
+        self.engine.races_with_exit = True
+        self.assertIn("last words", self.fleet("logs", "job"))
+        self.assertFalse(self.engine.races_with_exit)
+
     def test_no_health_command_starts_while_the_last_one_hangs(self):
         self.engine.is_command_running = True
         self.start_agent()

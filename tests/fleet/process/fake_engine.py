@@ -24,6 +24,7 @@ class FakeEngine(socketserver.ThreadingUnixStreamServer):
         self.starts = 0
         self.listings = 0
         self.races_with_removal = False
+        self.races_with_exit = False
         self.commands = 0
         self.is_command_running = False
         self.log_lines = []
@@ -58,6 +59,9 @@ class Call(http.server.BaseHTTPRequestHandler):
             self.answer(b"")
             while True:
                 self.wfile.write(engine.events.get())
+        elif path == ["containers", "json"] and engine.races_with_exit:
+            engine.races_with_exit = False
+            self.answer({"message": "read /proc/1139/cgroup: no such process"}, 500)
         elif path == ["containers", "json"]:
             entry = {"Labels": engine.labels, "State": engine.state["Status"]}
             engine.listings += 1
