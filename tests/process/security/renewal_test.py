@@ -47,12 +47,12 @@ class RenewalTest(SecureClientsTest):
         with Repeater(request) as requests:
             for count in range(1, RENEWALS + 1):
                 self.first.wait_until(f"renewed {count} times", lambda: renewals() >= count)
+            self.first.wait_until("served 30 requests", lambda: len(requests.results) > 30)
             old_ca = (self.first.root_files / "ca.crt").read_text()
             self.stele("cert", "rotate-ca")
             self.first.wait_until("the agent dropped the old CA",
                                   lambda: old_ca not in (agent_files / "ca.crt").read_text())
         self.assertEqual([each.stderr for each in requests.results if each.returncode], [])
-        self.assertGreater(len(requests.results), 30)
         print(f"{len(requests.results)} requests, {renewals()} renewals")
         self.assertEqual(self.host_record(), registered)
         self.assertNotIn("cannot", agent_log.read_text())
