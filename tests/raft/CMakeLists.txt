@@ -14,7 +14,7 @@ stele_test(stele_raft_test OPTIMIZED
     test_node.cc
   LIBS stele_raft absl::flat_hash_set
   EXCLUDED_CASES *.DISABLED_ThreeTerms
-  PLANTING_CASES PlantedBugs/* CoreMutantTest.*
+  PLANTING_CASES PlantedBugs/* CoreMutantTest.* Script.*_mutation
   TIMEOUT 180)
 stele_unity_group(quorum_test.cc replacement_model_test.cc)
 # Disabled in the program, because it takes a minute and 3 GB.
