@@ -139,7 +139,10 @@ class SmallStoreTest(SpaceCase):
         self.start(f"--disk-reserve-bytes={64 * MIB}", disk=disk)
         count = next(n for n in range(900) if failure_of(lambda: self.write([n], MIB // 2)))
         self.delete_and_compact(range(0, count, 2))
-        self.member.wait_until("freed", lambda: file_bytes(self.member) < 0.3 * count * MIB)
+        # The reclaimer runs at a low CPU priority, so only its progress has a time limit.
+        for share in 0.45, 0.4, 0.35, 0.3:
+            self.member.wait_until(f"shrank to {share} MiB a key",
+                                   lambda: file_bytes(self.member) < share * count * MIB)
         self.member.fill("after", 1)
         self.assertEqual(self.client.range(b"0", range_end=b":", count_only=True).count, count // 2)
 
