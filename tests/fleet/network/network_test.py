@@ -45,6 +45,8 @@ while not os.path.exists(sys.argv[2]):
         results[urllib.request.urlopen(sys.argv[1], timeout=5).read().decode().split()[0]] += 1
     except Exception as error:
         results[repr(error)] += 1
+    if results.total() == 1:
+        print("started", flush=True)
     time.sleep(0.03)
 print(json.dumps(results))"""
 
@@ -299,7 +301,9 @@ class NetworkTest(NetworkCase):
               Load(f"{self.hosts[2].address}:8080") as far,
               Load(self.hosts[2].address, {"Host": "shop.example"}) as by_name):
             try:
-                self.wait("the clients run", lambda: len(far.answers) > 20)
+                self.assertEqual(inside.stdout.readline(), "started\n")
+                self.wait("the clients run",
+                          lambda: all(len(each.answers) > 20 for each in (near, far, by_name)))
                 self.deploy({"shop-web": record})
                 self.wait("the old instances are gone", lambda: not (
                     {self.web1.id, self.web2.id} & set(self.records(ENDPOINTS))))
