@@ -1,5 +1,6 @@
 """One host with real RAUC: what it refuses, interruptions, and the operator's commands."""
 
+import concurrent.futures
 import hashlib
 import json
 import pathlib
@@ -57,6 +58,16 @@ class OneHostTest(UpdateCase):
         self.assertIn("malformed record", self.stele("fleet", "update", "status").stderr)
         fleet_lab.wait_until("the agent warns",
                              lambda: "malformed record" in self.host.agent.log_path.read_text())
+
+    def test_0_the_boot_loaders_file_is_whole_at_every_moment(self):
+        sizes = set()
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            marking = pool.submit(
+                lambda: [self.host.inside("rauc", "status", "mark-good") for _ in range(10)])
+            while not marking.done():
+                sizes.add((self.host.directory / "grubenv").stat().st_size)
+            marking.result()
+        self.assertEqual(sizes, {1024})
 
     def test_1_wrong_signature(self):
         self.assert_refused(self.bundle("2", key="other"), "2", "not signed by a key.*self.signed")

@@ -22,6 +22,7 @@ import lab_case  # noqa: E402
 from lab_case import fleet_lab  # noqa: E402
 
 RAUC_BIN = lab_case.ROOT / "build/rauc/bin"
+GRUB_WRAPPER = lab_case.ROOT / "tools/host_image/root/usr/local/bin/grub-editenv"
 SLOT_BYTES = 4 << 20
 
 SYSTEM_CONF = """[system]
@@ -63,19 +64,17 @@ class SlotHost(fleet_lab.Host):
         (self.directory / "A.img").write_bytes(system_image("1").ljust(SLOT_BYTES, b"\0"))
         (self.directory / "B.img").write_bytes(bytes(SLOT_BYTES))
         self.grubenv("set", "ORDER=A B", "A_OK=1", "A_TRY=0", "B_OK=0", "B_TRY=0")
-        self.environment["PATH"] = f"{RAUC_BIN}:{self.environment['PATH']}"
+        # As in the reference image, RAUC finds a wrapper before GRUB's own program.
+        wrapper = self.directory / "bin/grub-editenv"
+        wrapper.parent.mkdir()
+        wrapper.write_text(GRUB_WRAPPER.read_text().replace("/usr/bin/", f"{RAUC_BIN}/"))
+        wrapper.chmod(0o755)
+        self.environment["PATH"] = f"{wrapper.parent}:{RAUC_BIN}:{self.environment['PATH']}"
         self.environment["DBUS_SYSTEM_BUS_ADDRESS"] = f"unix:path={self.directory}/bus"
 
     def grubenv(self, *words):
         command = [str(RAUC_BIN / "grub-editenv"), f"{self.directory}/grubenv", *words]
-        deadline = time.monotonic() + fleet_lab.PATIENCE_S
-        while True:
-            try:
-                return dict(line.split("=") for line in fleet_lab.run(command).splitlines())
-            except RuntimeError as error:
-                # The file is empty for a moment while RAUC's grub-editenv rewrites it.
-                if "invalid environment block" not in str(error) or time.monotonic() > deadline:
-                    raise
+        return dict(line.split("=") for line in fleet_lab.run(command).splitlines())
 
     def inside(self, *words):
         return fleet_lab.run([*self.namespaces.enter, *map(str, words)], self.environment)
