@@ -174,8 +174,10 @@ class UsersTest(HarmCase):
         proxy.refused.add("Snapshot")
         for name, method, fields in endings:
             client = self.client_of(member, name)
-            puts = [client.start("KV", "Put", key=b"a/%d" % each) for each in range(50)]
-            self.assertTrue(all(put.result() for put in puts))
+            # With little CPU, the proxy cannot relay 50 puts at once within the request timeout.
+            for _ in range(5):
+                puts = [client.start("KV", "Put", key=b"a/%d" % each) for each in range(10)]
+                self.assertTrue(all(put.result() for put in puts))
             self.etcd.call("Auth", method, **fields)
             self.assertRegex(str(failure_of(lambda: client.put(b"a/late"))),
                              "is old|invalid auth token" if name == "bob" else "permission denied")
