@@ -12,6 +12,8 @@ endfunction()
 
 stele_update_test(stele_fleet_update_host_test one_host_test.py WEIGHT 2 TIMEOUT 900)
 stele_update_test(stele_fleet_update_roll_test three_hosts_test.py WEIGHT 2 TIMEOUT 900)
-stele_update_test(stele_fleet_update_qemu_test qemu_test.py LONG SERIAL TIMEOUT 5400)
-stele_update_test(stele_fleet_join_qemu_test qemu_test.py LONG SERIAL TIMEOUT 1800 ARGS --join)
-stele_update_test(stele_fleet_tour_qemu_test qemu_test.py LONG SERIAL TIMEOUT 1800 ARGS --tour)
+stele_update_test(stele_fleet_update_qemu_test qemu_test.py LONG SERIAL TIMEOUT 3600
+                  ARGS UpdateTest)
+stele_update_test(stele_fleet_guard_qemu_test qemu_test.py LONG SERIAL TIMEOUT 1800 ARGS GuardTest)
+stele_update_test(stele_fleet_join_qemu_test qemu_test.py LONG SERIAL TIMEOUT 1800 ARGS JoinTest)
+stele_update_test(stele_fleet_tour_qemu_test qemu_test.py LONG SERIAL TIMEOUT 1800 ARGS TourTest)

@@ -1,4 +1,4 @@
-"""The reference host image under qemu: an update, a power cut, two bad systems, --join, and the
+"""The reference host image under qemu: an update, a power cut, two bad systems, joining, and the
 manual's tour on cgroup v2.
 
 The guest runs in a network namespace that has no way out.
@@ -29,6 +29,8 @@ from tour_test import take_tour  # noqa: E402
 
 PATIENCE_S = 1200
 SKIPPED = 77
+# The versions of the system that are built before each case starts.
+VERSIONS = {"UpdateTest": "123", "GuardTest": "14", "JoinTest": "2", "TourTest": ""}
 # What the test prints of the serial console.
 NOTABLE = re.compile("Booting slot|cannot be loaded|host update|info stele-agent|not marked good w|"
                      "Kernel panic|cannot be started|reboot: |known to be good")
@@ -140,7 +142,7 @@ class QemuTest(unittest.TestCase):
                 return status
         self.fail("\n".join([f"gave up waiting until {what}", *self.console_lines()[-60:]]))
 
-    def roll_out(self, version):
+    def roll_out(self, version, ends_on=("B", "2")):
         url = f"http://10.0.2.2:{self.server.server_port}/stele-host-{version}.raucb"
         self.succeed("fleet", "update", "start", f"--bundle={url}", f"--version={version}",
                      "--soak=0s", "--force-drain")
@@ -148,13 +150,13 @@ class QemuTest(unittest.TestCase):
             status["rollout"]["state"] != "running" and
             status["hosts"][0]["step"] in ["done", "failed"]))
         print(self.succeed("fleet", "update", "status"), flush=True)
-        self.assertEqual((status["hosts"][0]["slot"], status["hosts"][0]["version"]), ("B", "2"))
+        self.assertEqual((status["hosts"][0]["slot"], status["hosts"][0]["version"]), ends_on)
         self.assertNotIn("update:", self.succeed("reboot-lock", "status"))
         return status["rollout"]
 
 
 class UpdateTest(QemuTest):
-    def test_an_update_and_two_fallbacks(self):
+    def test_an_update_and_a_system_that_does_not_boot(self):
         self.wait_for("slot A is good", lambda _: any(
             "marking slot A good" in line for line in self.console_lines()))
         self.succeed("put", "kept", "since version 1")
@@ -180,9 +182,15 @@ class UpdateTest(QemuTest):
                          "--update-monitor=1s", "--timeout=5m")
             print(self.succeed("fleet", "ps"), flush=True)
 
-        self.assertIn("its agent did not start", self.roll_out("4")["cause"])
-        self.assertEqual(self.boots(), "ABBBABAB")
-        self.assertIn("slot A was not marked good within 90s", "\n".join(self.console_lines()))
+
+class GuardTest(QemuTest):
+    def test_a_system_whose_agent_does_not_start(self):
+        self.wait_for("slot A is good", lambda _: "marking slot A good" in self.this_boot())
+        self.succeed("fleet", "run", "web", f"--image={fleet_lab.IMAGE}", "--port=8000",
+                     "--update-monitor=1s", "--timeout=5m")
+        self.assertIn("its agent did not start", self.roll_out("4", ends_on=("A", "1"))["cause"])
+        self.assertEqual(self.boots(), "ABA")
+        self.assertIn("slot B was not marked good within 90s", "\n".join(self.console_lines()))
 
 
 class JoinTest(QemuTest):
@@ -273,15 +281,12 @@ def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("--programs", type=pathlib.Path, required=True)
     parser.add_argument("--images", type=pathlib.Path, help="built by the outer run")
-    parser.add_argument("--join", action="store_true")
-    parser.add_argument("--tour", action="store_true")
+    parser.add_argument("case", choices=VERSIONS)
     arguments = parser.parse_args()
-    case, versions = (("TourTest", "") if arguments.tour else
-                      ("JoinTest", "2") if arguments.join else ("UpdateTest", "1234"))
     if arguments.images:
         fleet_lab.run("ip link set lo up".split())
         QemuTest.programs, QemuTest.directory = arguments.programs, arguments.images
-        unittest.main(argv=[sys.argv[0], "-v", case])
+        unittest.main(argv=[sys.argv[0], "-v", arguments.case])
     if os.geteuid() != 0 or os.uname().machine != "x86_64":
         print("skipped: the image is built as root on x86-64")
         return SKIPPED
@@ -290,7 +295,7 @@ def main():
         print("skipped: qemu, mmdebstrap or RAUC is missing; ./dev test --long provides them")
         return SKIPPED
     with tempfile.TemporaryDirectory(dir=ROOT / "build") as directory:
-        build_images(arguments.programs, pathlib.Path(directory), versions)
+        build_images(arguments.programs, pathlib.Path(directory), VERSIONS[arguments.case])
         code = subprocess.run(["unshare", "--net", sys.executable, "-B", *sys.argv,
                                f"--images={directory}"], check=False).returncode
         print("The serial console is in", shutil.copy(f"{directory}/console.log",
