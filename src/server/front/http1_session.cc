@@ -17,16 +17,6 @@ namespace {
 constexpr std::size_t kPipelinedBytesMax = 64 * 1024;
 constexpr std::string_view kContinue = "HTTP/1.1 100 Continue\r\n\r\n";
 
-OutputPart TextPart(std::string text) {
-  OutputPart part;
-  if (text.size() >= kSharedBytesMin) {
-    part.Share(std::make_shared<const std::string>(std::move(text)));
-  } else {
-    part.owned = std::move(text);
-  }
-  return part;
-}
-
 }  // namespace
 
 Http1Session::Http1Session(ConnectionHost* host, FrontLoopState* state)
@@ -229,7 +219,7 @@ void Http1Session::OpenExchange() {
   waiting_ = true;
   host_->habits.NoteCall(request_.head.path, exchange_->tolerates_stall());
   if (request_.expects_continue && !body_.done()) {
-    output_.Push(TextPart(std::string(kContinue)));
+    output_.PushText(std::string(kContinue));
     host_->Wake();
   }
   output_before_ = output_.size();
@@ -309,13 +299,13 @@ std::size_t Http1Session::SendPiece(std::string piece) {
     piece = absl::StrCat(absl::Hex(piece.size()), "\r\n", piece, "\r\n");
   }
   const std::size_t bytes = piece.size();
-  output_.Push(TextPart(std::move(piece)));
+  output_.PushText(std::move(piece));
   host_->Wake();
   return bytes;
 }
 
 void Http1Session::EndPieces() {
-  if (request_.chunks_answers) output_.Push(TextPart("0\r\n\r\n"));
+  if (request_.chunks_answers) output_.PushText("0\r\n\r\n");
   OnAnswered();
 }
 
@@ -326,7 +316,7 @@ void Http1Session::AppendResponse(HttpResponse response) {
   }
   AppendHead(response, absl::StrCat("Content-Length: ", response.body.size(), "\r\n"));
   if (request_.head.method != "HEAD" && !response.body.empty()) {
-    output_.Push(TextPart(std::move(response.body)));
+    output_.PushText(std::move(response.body));
   }
   OnAnswered();
 }
@@ -346,7 +336,7 @@ void Http1Session::AppendHead(const HttpResponse& response, std::string_view fra
   append(state_->options.access.CorsFields(request_.head));
   if (!request_.keep_alive) absl::StrAppend(&head, "Connection: close\r\n");
   head.append("\r\n");
-  output_.Push(TextPart(std::move(head)));
+  output_.PushText(std::move(head));
 }
 
 void Http1Session::OnAnswered() {

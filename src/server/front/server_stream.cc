@@ -314,10 +314,8 @@ void ServerStream::OnHttpResponse(HttpResponse response) {
   counted_headers_ += kUnreadStreamBytes;
   state_->AddClientBytes(kUnreadStreamBytes);
   const std::size_t body_bytes = response.body.size();
-  OutputPart part;
   if (head_.method != "HEAD" && body_bytes > 0) {
-    part.Share(std::make_shared<const std::string>(std::move(response.body)));
-    output_.Push(std::move(part));
+    output_.PushText(std::move(response.body));
     CountUnread();
   }
   session_->SubmitHttpResponse(this, response, body_bytes, !output_.empty());
@@ -335,9 +333,7 @@ std::size_t ServerStream::BeginPieces(HttpResponse head) {
 std::size_t ServerStream::SendPiece(std::string piece) {
   const std::size_t bytes = piece.size();
   if (output_.empty()) last_output_ns_ = state_->loop.now_ns();
-  OutputPart part;
-  part.Share(std::make_shared<const std::string>(std::move(piece)));
-  output_.Push(std::move(part));
+  output_.PushText(std::move(piece));
   CountUnread();
   ResumeBody();
   return bytes;

@@ -12,17 +12,22 @@ constexpr std::size_t kKeptParts = 8;
 
 std::size_t OwnBytes(const OutputPart& part) { return sizeof(OutputPart) + part.owned.size(); }
 
+OutputPart BodyPart(std::string body) {
+  OutputPart part;
+  if (body.size() >= kSharedBytesMin) {
+    part.Share(std::make_shared<const std::string>(std::move(body)));
+  } else {
+    part.owned = std::move(body);
+  }
+  return part;
+}
+
 }  // namespace
 
 OutputPart GrpcMessagePart(std::string message) {
-  OutputPart part;
-  part.prefix = GrpcPrefix(message.size());
+  OutputPart part = BodyPart(std::move(message));
+  part.prefix = GrpcPrefix(part.body().size());
   part.prefix_size = kGrpcPrefixBytes;
-  if (message.size() >= kSharedBytesMin) {
-    part.Share(std::make_shared<const std::string>(std::move(message)));
-  } else {
-    part.owned = std::move(message);
-  }
   return part;
 }
 
@@ -30,6 +35,17 @@ void StreamOutput::Push(OutputPart part) {
   size_ += part.size();
   own_bytes_ += OwnBytes(part);
   parts_.push_back(std::move(part));
+}
+
+void StreamOutput::PushText(std::string text) {
+  constexpr std::size_t kPartBytesMax = std::size_t{64} << 10U;
+  if (text.size() > kPartBytesMax) {
+    for (std::size_t at = 0; at < text.size(); at += kPartBytesMax) {
+      Push(BodyPart(text.substr(at, kPartBytesMax)));
+    }
+  } else {
+    Push(BodyPart(std::move(text)));
+  }
 }
 
 std::size_t StreamOutput::message_left() {

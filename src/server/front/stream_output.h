@@ -74,6 +74,8 @@ std::size_t AppendGrpcMessage(std::span<const std::shared_ptr<const std::string>
 class StreamOutput {
  public:
   void Push(OutputPart part);
+  // A long text is cut into parts, so that its memory is freed as size() falls.
+  void PushText(std::string text);
   std::size_t size() const { return size_; }
   bool empty() const { return size_ == 0; }
   // What is left of the gRPC message at the front, its prefix included. REQUIRES: all that was

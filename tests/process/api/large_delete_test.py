@@ -6,7 +6,6 @@ usage: large_delete_test.py --server STELED [TEST...]"""
 
 import os
 import pathlib
-import re
 import shutil
 import sys
 import tempfile
@@ -108,7 +107,7 @@ class LargeDeleteTest(unittest.TestCase):
         self.hashes.add(self.client.call("Maintenance", "HashKV").hash)
         self.assertEqual(len(self.hashes), 1)
         process = pathlib.Path(f"/proc/{self.member.process.pid}")
-        peak_mib = int(re.search(r"VmHWM:\s*(\d+) kB", (process / "status").read_text())[1]) >> 10
+        peak_mib = self.member.peak_kib() >> 10
         ticks = sum(map(int, (process / "stat").read_text().rpartition(")")[2].split()[11:13]))
         print(f"{KEYS} keys, {seconds:.1f} s, {ticks / os.sysconf('SC_CLK_TCK'):.1f} CPU seconds, "
               f"peak RSS {peak_mib} MiB ... ", end="", file=sys.stderr)

@@ -15,11 +15,6 @@ def cpu_seconds(member):
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
-def peak_megabytes(member):
-    with open(f"/proc/{member.process.pid}/status", encoding="ascii") as status:
-        return next(int(line.split()[1]) for line in status if line.startswith("VmHWM")) // 1000
-
-
 def restart(members, start):
     """Stops etcd, starts a server on its data, and returns the pause of writes in seconds."""
     leader = members[0].call("Maintenance", "Status").leader
@@ -34,7 +29,7 @@ def restart(members, start):
     pause = time.monotonic() - began
     print(f"\n{start.__name__}: pause {pause:.1f} s, of which etcd's stop {stopped - began:.1f} s; "
           f"CPU seconds {[cpu_seconds(member) for member in members]}; "
-          f"peak MB {[peak_megabytes(member) for member in members]}")
+          f"peak MB {[member.peak_kib() // 1000 for member in members]}")
     return pause
 
 

@@ -75,12 +75,14 @@ class SlowClientsTest(BudgetCase):
             reads = [pool.submit(client.post, "/v3/kv/range", LARGE) for _ in range(25)]
             # The link drains the sockets during a pause of the member, which is no client's fault.
             while concurrent.futures.wait(reads, timeout=1.2).not_done:
-                member.process.send_signal(signal.SIGSTOP)
+                member.pause()
                 time.sleep(0.8)
                 member.process.send_signal(signal.SIGCONT)
         self.assertEqual([each.result().body["count"] for each in reads], ["3"] * 25)
         self.assertGreater(hits(member, "large_answers"), 0)
         self.assertEqual(hits(member, "memory"), 0)
+        # Partly sent responses that stay in memory bring the member to the edge of its cgroup.
+        self.assertLess(member.peak_kib() >> 10, 220)
 
     def test_both_ports_may_use_most_of_few_files(self):
         (member,) = self.prepare(1)

@@ -60,6 +60,11 @@ class MemberProcess:
         self.wait_until("stopped", lambda: os.waitid(
             os.P_PID, self.process.pid, os.WSTOPPED | os.WNOHANG | os.WNOWAIT))
 
+    def peak_kib(self):
+        """The most memory that has been resident, including the program's files."""
+        status = pathlib.Path(f"/proc/{self.process.pid}/status").read_text(encoding="ascii")
+        return int(status.partition("VmHWM:")[2].split()[0])
+
     def has_exited(self):
         return self.process.poll() is not None
 
