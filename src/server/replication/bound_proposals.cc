@@ -2,18 +2,12 @@
 
 #include <algorithm>
 
-#include "google/protobuf/io/coded_stream.h"
-#include "proto/command.pb.h"
+#include "src/storage/state_machine/command_head.h"
 
 namespace stele::server {
 
-// Commands begin with it (proto/command.proto).
 std::uint64_t RequestIdOf(std::string_view command) {
-  google::protobuf::io::CodedInputStream input(
-      reinterpret_cast<const std::uint8_t*>(command.data()), static_cast<int>(command.size()));
-  constexpr std::uint32_t kTag = stelepb::Command::kRequestIdFieldNumber << 3U;
-  std::uint64_t request_id = 0;
-  return input.ReadTag() == kTag && input.ReadVarint64(&request_id) ? request_id : 0;
+  return storage::ReadCommandHead(command).request_id;
 }
 
 bool BoundProposals::TakeReturned(std::uint64_t request_id, raft::Term term) {

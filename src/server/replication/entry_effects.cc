@@ -5,26 +5,18 @@
 #include <string_view>
 #include <vector>
 
-#include "google/protobuf/io/coded_stream.h"
 #include "proto/command.pb.h"
 #include "src/base/pki/setting_names.h"
 #include "src/server/runtime/mutation.h"
 #include "src/storage/archive/location.h"
+#include "src/storage/state_machine/command_head.h"
 
 namespace stele::server {
 namespace {
 
-// Fields are encoded in the order of their numbers, so the operation follows the request ID.
-std::uint32_t OperationOf(const raft::Entry& entry) {
-  if (entry.type != raft::EntryType::kNormal || entry.data.empty()) return 0;
-  google::protobuf::io::CodedInputStream input(
-      reinterpret_cast<const std::uint8_t*>(entry.data.view().data()),
-      static_cast<int>(entry.data.size()));
-  const std::uint32_t field = input.ReadTag() >> 3U;
-  std::uint64_t request_id = 0;
-  const bool has_id =
-      field == stelepb::Command::kRequestIdFieldNumber && input.ReadVarint64(&request_id);
-  return has_id ? input.ReadTag() >> 3U : field;
+std::uint64_t OperationOf(const raft::Entry& entry) {
+  if (entry.type != raft::EntryType::kNormal) return 0;
+  return storage::ReadCommandHead(entry.data.view()).operation();
 }
 
 stelepb::Command CommandOf(const raft::Entry& entry) {
@@ -60,7 +52,7 @@ void Regrants::Read(const raft::RaftLog& log) {
   has_gap_ |= !log.Read(read_.Next(), UINT64_MAX, &entries);
   for (const raft::Entry& entry : entries) {
     read_ = entry.id.index;
-    const std::uint32_t operation = OperationOf(entry);
+    const std::uint64_t operation = OperationOf(entry);
     if (operation == stelepb::Command::kLeaseRevoke) {
       revoked_.insert(CommandOf(entry).lease_revoke().id());
     } else if (operation == stelepb::Command::kLeaseGrant) {

@@ -10,6 +10,7 @@
 #include "google/protobuf/wire_format_lite.h"
 #include "src/storage/deep_message.h"
 #include "src/storage/mvcc/varint.h"
+#include "src/storage/state_machine/command_head.h"
 
 namespace stele::storage {
 namespace {
@@ -21,8 +22,6 @@ using stelepb::Command;
 // LZ4 cannot shrink anything by more.
 constexpr std::size_t kLz4RatioMax = 255;
 
-constexpr std::uint64_t kRequestIdTag =
-    WireFormatLite::MakeTag(Command::kRequestIdFieldNumber, WireFormatLite::WIRETYPE_VARINT);
 constexpr std::uint64_t kTxnTag =
     WireFormatLite::MakeTag(Command::kTxnFieldNumber, WireFormatLite::WIRETYPE_LENGTH_DELIMITED);
 constexpr std::uint64_t kPackedTxnTag = WireFormatLite::MakeTag(
@@ -35,12 +34,8 @@ struct AroundTxn {
   std::string_view after;
 };
 
-// Fields are encoded in the order of their numbers, so only the request ID precedes the operation.
 AroundTxn SplitAroundTxn(std::string_view command) {
-  VarintReader input(command);
-  const bool has_id = input.Next() == kRequestIdTag;
-  input.Next();
-  if (!has_id) input = VarintReader(command);
+  VarintReader input(ReadCommandHead(command).rest);
   const std::string_view before = command.substr(0, command.size() - input.rest().size());
   if (input.Next() != kTxnTag) return {};
   const std::uint64_t size = input.Next();
