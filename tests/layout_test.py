@@ -5,6 +5,9 @@ import re
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
+# Several of these form one library, so CMake does not list them all.
+STORAGE = ["wal", "engine", "auth", "mvcc", "tables", "state_machine", "etcd", "backup", "member",
+           "archive"]
 
 
 def subdirectories(folder):
@@ -14,7 +17,7 @@ def subdirectories(folder):
 
 def folder_order():
     nested = {"src/base/": ["src/base/", *subdirectories("src/base")],
-              "src/storage/": ["src/storage/", "src/storage/member/", "src/storage/archive/"],
+              "src/storage/": ["src/storage/", *(f"src/storage/{name}/" for name in STORAGE)],
               "src/server/": [*subdirectories("src/server"), "src/server/main.cc"],
               "src/command/": ["src/command/", *subdirectories("src/command")],
               "src/fleet/": subdirectories("src/fleet"),
@@ -80,6 +83,10 @@ class LayoutTest(unittest.TestCase):
         self.assertIn("src/server/main.cc", sources)
         self.assertEqual(violations(sources), [])
 
+    def test_every_folder_of_storage_has_a_place(self):
+        folders = [path.name for path in (ROOT / "src/storage").iterdir() if path.is_dir()]
+        self.assertCountEqual(folders, STORAGE)
+
     def test_no_python_test_forks_beside_grpc(self):
         """preexec_fn makes subprocess call fork(); dying_with_parent says what goes wrong then."""
         texts = {path: path.read_text() for path in ROOT.glob("tests/*/**/*.py")}
@@ -90,20 +97,22 @@ class LayoutTest(unittest.TestCase):
 
     def test_violations_are_found(self):
         for path, included in [("src/server/api/kv.cc", "src/server/node/node.h"),
-                               ("src/raft/core.cc", "src/storage/log_store.h"),
+                               ("src/raft/core.cc", "src/storage/wal/log_store.h"),
                                ("src/client/client.cc", "src/server/rpc/call.h"),
-                               ("src/fleet/model/job.cc", "src/storage/log_store.h"),
+                               ("src/fleet/model/job.cc", "src/storage/wal/log_store.h"),
                                ("src/fleet/model/job.cc", "src/fleet/store/fleet_state.h"),
                                ("src/stele/delivery/feed.cc", "src/fleet/model/job.h"),
                                ("src/stele/console/api.cc", "src/stele/fleet/commands.h"),
                                ("src/base/http/server.cc", "src/client/client.h"),
-                               ("src/client/client.cc", "src/storage/log_store.h"),
+                               ("src/client/client.cc", "src/storage/wal/log_store.h"),
                                ("src/stele/offline/snapshot_file.cc", "src/server/rpc/call.h"),
                                ("src/stele/main.cc", "src/server/rpc/call.h"),
                                ("src/stele/etcd/commands_kv.cc", "src/storage/member/data_dir.h"),
                                ("src/stele/history/point.cc", "src/fleet/model/text.h"),
                                ("src/stele/history/point.cc", "src/stele/fleet/commands.h"),
                                ("src/stele/status/survey.cc", "src/fleet/model/text.h"),
+                               ("src/storage/mvcc/range.cc", "src/storage/tables/lease_table.h"),
+                               ("src/storage/sha256.cc", "src/storage/wal/crc32c.h"),
                                ("src/server/loose.cc", "src/raft/types.h")]:
             self.assertEqual(len(violations({path: f'#include "{included}"\n'})), 1, path)
 

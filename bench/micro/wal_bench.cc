@@ -16,8 +16,8 @@
 #include <vector>
 
 #include "src/raft/check.h"
-#include "src/storage/log_store.h"
 #include "src/storage/posix_file_system.h"
+#include "src/storage/wal/log_store.h"
 
 namespace stele::storage {
 namespace {

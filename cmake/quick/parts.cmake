@@ -11,7 +11,7 @@ endif()
 # Libraries that use the same headers and templates. If two parts of a unit define the same local
 # name, rename it or take one of them out. A program that needs one part links the whole unit.
 stele_joint_unit(disk log file_system engine_rocks)
-stele_joint_unit(store store backup etcd_data)
+stele_joint_unit(store store backup sha256 etcd_data)
 stele_joint_unit(replay member_hot archive_hot)
 stele_joint_unit(network front metrics runtime)
 stele_joint_unit(requests api audit auth lease quota replication rpc)

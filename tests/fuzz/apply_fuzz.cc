@@ -8,7 +8,7 @@
 #include "src/server/api/validate.h"
 #include "src/storage/deep_message.h"
 #include "src/storage/engine/mem_engine.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 #include "tests/fuzz/fuzz_target.h"
 
 namespace stele::storage {

@@ -10,7 +10,7 @@
 #include "src/storage/engine/mem_engine.h"
 #include "src/storage/etcd/import_etcd.h"
 #include "src/storage/mvcc/key_codec.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 #include "tests/fuzz/fuzz_target.h"
 #include "tests/sim/sim_file_system.h"
 #include "tests/storage/etcd/bolt_pages.h"

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "src/raft/check.h"
-#include "src/storage/log_store.h"
 #include "src/storage/wal/batch_encoder.h"
+#include "src/storage/wal/log_store.h"
 #include "src/storage/wal/payloads.h"
 #include "src/storage/wal/recovery.h"
 #include "tests/fuzz/fuzz_target.h"

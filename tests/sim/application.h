@@ -12,8 +12,8 @@
 #include "src/server/replication/proposals.h"
 #include "src/server/replication/raft_loop.h"
 #include "src/server/replication/reads.h"
-#include "src/storage/log_store.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
+#include "src/storage/wal/log_store.h"
 
 namespace stele::sim {
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "src/server/replication/raft_loop.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 #include "tests/sim/application.h"
 #include "tests/sim/cluster_history.h"
 #include "tests/sim/journal.h"

@@ -27,7 +27,7 @@
 #include "src/raft/raw_node.h"
 #include "src/raft/trace.h"
 #include "src/raft/types.h"
-#include "src/storage/log_store.h"
+#include "src/storage/wal/log_store.h"
 #include "tests/sim/conf_ledger.h"
 #include "tests/sim/event_queue.h"
 #include "tests/sim/journal.h"

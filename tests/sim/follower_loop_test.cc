@@ -16,7 +16,7 @@
 #include "src/server/replication/proposals.h"
 #include "src/server/replication/raft_loop.h"
 #include "src/server/replication/reads.h"
-#include "src/storage/log_store.h"
+#include "src/storage/wal/log_store.h"
 #include "tests/server/fake_clock.h"
 #include "tests/sim/sim_file_system.h"
 

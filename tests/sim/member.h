@@ -16,7 +16,7 @@
 #include "src/server/replication/reads.h"
 #include "src/server/replication/transport.h"
 #include "src/server/runtime/clock.h"
-#include "src/storage/log_store.h"
+#include "src/storage/wal/log_store.h"
 #include "tests/sim/application.h"
 #include "tests/sim/cluster_history.h"
 #include "tests/sim/event_queue.h"

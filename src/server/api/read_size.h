@@ -7,7 +7,7 @@
 #include "absl/status/status.h"
 #include "proto/rpc.pb.h"
 #include "src/server/rpc/call.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stele::server {
 

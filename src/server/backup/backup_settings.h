@@ -6,7 +6,7 @@
 #include <string>
 
 #include "proto/archive.pb.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stele::server {
 

@@ -10,8 +10,8 @@
 #include "src/base/pki/setting_names.h"
 #include "src/server/enrolment/adoption.h"
 #include "src/server/enrolment/initial_auth.h"
-#include "src/storage/follow/follow_rules.h"
 #include "src/storage/state_machine/apply_rules.h"
+#include "src/storage/tables/follow_rules.h"
 
 namespace stele::server {
 namespace {

@@ -8,7 +8,7 @@
 #include "src/server/follow/fence.h"
 #include "src/server/follow/key_comparison.h"
 #include "src/server/follow/source_poll.h"
-#include "src/storage/follow/follow_rules.h"
+#include "src/storage/tables/follow_rules.h"
 
 namespace stele::server {
 namespace {

@@ -8,7 +8,7 @@
 #include "spdlog/spdlog.h"
 #include "src/server/rpc/errors.h"
 #include "src/server/runtime/awaited.h"
-#include "src/storage/follow/follow_rules.h"
+#include "src/storage/tables/follow_rules.h"
 
 namespace stele::server {
 namespace {

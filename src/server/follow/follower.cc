@@ -15,7 +15,7 @@
 #include "src/server/follow/source_revocations.h"
 #include "src/server/follow/source_users.h"
 #include "src/server/runtime/backoff.h"
-#include "src/storage/follow/follow_rules.h"
+#include "src/storage/tables/follow_rules.h"
 
 namespace stele::server {
 namespace {

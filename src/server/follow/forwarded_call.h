@@ -6,7 +6,7 @@
 
 #include "proto/command.pb.h"
 #include "src/server/follow/source.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stele::server {
 

@@ -11,9 +11,9 @@
 #include "src/server/runtime/backoff.h"
 #include "src/server/runtime/mutation.h"
 #include "src/storage/auth/request_needs.h"
-#include "src/storage/follow/follow_rules.h"
 #include "src/storage/mvcc/errors.h"
 #include "src/storage/state_machine/command_cost.h"
+#include "src/storage/tables/follow_rules.h"
 
 namespace stele::server {
 namespace {

@@ -15,8 +15,8 @@
 #include "src/server/follow/source_watch.h"
 #include "src/server/follow/users_check.h"
 #include "src/storage/archive/source_time.h"
-#include "src/storage/follow/follow_rules.h"
 #include "src/storage/mvcc/errors.h"
+#include "src/storage/tables/follow_rules.h"
 
 namespace stele::server {
 namespace {

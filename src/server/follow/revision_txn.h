@@ -8,7 +8,7 @@
 #include "absl/status/statusor.h"
 #include "proto/rpc.pb.h"
 #include "src/server/follow/source_leases.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stele::server {
 

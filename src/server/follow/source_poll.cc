@@ -10,7 +10,7 @@
 #include "src/server/follow/fence.h"
 #include "src/server/follow/switch_rules.h"
 #include "src/storage/archive/source_time.h"
-#include "src/storage/follow/follow_rules.h"
+#include "src/storage/tables/follow_rules.h"
 
 namespace stele::server {
 namespace {

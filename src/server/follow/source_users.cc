@@ -9,7 +9,7 @@
 #include "src/server/follow/source_metrics.h"
 #include "src/server/follow/users_check.h"
 #include "src/storage/auth/auth_errors.h"
-#include "src/storage/follow/follow_rules.h"
+#include "src/storage/tables/follow_rules.h"
 
 namespace stele::server {
 namespace {

@@ -4,12 +4,12 @@
 #include <utility>
 
 #include "src/server/follow/source_copy.h"
-#include "src/storage/auth/auth_table.h"
-#include "src/storage/lease/lease_table.h"
 #include "src/storage/mvcc/key_codec.h"
 #include "src/storage/mvcc/meta_keys.h"
 #include "src/storage/mvcc/record_codec.h"
 #include "src/storage/state_machine/stored_state.h"
+#include "src/storage/tables/auth_table.h"
+#include "src/storage/tables/lease_table.h"
 
 namespace stele::server {
 namespace {

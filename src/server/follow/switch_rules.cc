@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "src/storage/follow/follow_rules.h"
+#include "src/storage/tables/follow_rules.h"
 
 namespace stele::server {
 namespace {

@@ -7,7 +7,7 @@
 #include "src/server/follow/source_metrics.h"
 #include "src/server/rpc/errors.h"
 #include "src/server/runtime/awaited.h"
-#include "src/storage/follow/follow_rules.h"
+#include "src/storage/tables/follow_rules.h"
 
 namespace stele::server {
 namespace {

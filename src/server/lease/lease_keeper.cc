@@ -6,8 +6,8 @@
 #include "src/server/replication/entry_effects.h"
 #include "src/server/rpc/errors.h"
 #include "src/server/runtime/mutation.h"
-#include "src/storage/follow/follow_rules.h"
 #include "src/storage/mvcc/errors.h"
+#include "src/storage/tables/follow_rules.h"
 
 namespace stele::server {
 namespace {

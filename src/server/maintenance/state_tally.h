@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "src/raft/types.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stele::server {
 

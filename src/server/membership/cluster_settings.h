@@ -11,7 +11,7 @@
 #include "proto/cluster.pb.h"
 #include "proto/command.pb.h"
 #include "src/raft/raw_node.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stele::server {
 

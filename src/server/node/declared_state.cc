@@ -12,7 +12,7 @@
 #include "src/server/enrolment/initial_auth.h"
 #include "src/server/monitoring/metrics_text.h"
 #include "src/storage/archive/location.h"
-#include "src/storage/follow/follow_rules.h"
+#include "src/storage/tables/follow_rules.h"
 
 namespace stele::server {
 namespace {

@@ -10,7 +10,7 @@
 #include "src/server/recovery/node_parts.h"
 #include "src/storage/backup/backup_source.h"
 #include "src/storage/backup/etcd_snapshot_source.h"
-#include "src/storage/follow/follow_rules.h"
+#include "src/storage/tables/follow_rules.h"
 
 namespace stele::server {
 namespace {

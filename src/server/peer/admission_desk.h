@@ -12,7 +12,7 @@
 
 #include "proto/peer.pb.h"
 #include "src/raft/raw_node.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stele::server {
 

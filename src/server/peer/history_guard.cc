@@ -7,7 +7,7 @@
 #include "proto/peer.pb.h"
 #include "spdlog/spdlog.h"
 #include "src/server/runtime/mutation.h"
-#include "src/storage/history/history.h"
+#include "src/storage/state_machine/history.h"
 
 namespace stele::server {
 namespace {

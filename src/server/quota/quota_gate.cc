@@ -11,7 +11,7 @@
 #include "src/server/quota/token_bucket.h"
 #include "src/server/quota/user_turns.h"
 #include "src/server/rpc/forwarding_call.h"
-#include "src/storage/state_machine/quota_record.h"
+#include "src/storage/tables/quota_record.h"
 
 namespace stele::server {
 namespace {

@@ -16,7 +16,7 @@
 #include "absl/time/time.h"
 #include "google/protobuf/message.h"
 #include "src/server/rpc/call.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stelepb {
 class QuotaUse;

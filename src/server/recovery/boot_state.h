@@ -20,11 +20,11 @@
 #include "src/server/recovery/lifecycle.h"
 #include "src/storage/engine/flush_fence.h"
 #include "src/storage/file_system.h"
-#include "src/storage/log_store.h"
 #include "src/storage/member/data_dir.h"
 #include "src/storage/member/data_origin.h"
 #include "src/storage/member/identity.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
+#include "src/storage/wal/log_store.h"
 
 namespace stele::server {
 

@@ -3,7 +3,7 @@
 
 #include "src/server/flags/options.h"
 #include "src/storage/member/data_origin.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stele::server {
 

@@ -7,12 +7,12 @@
 #include "absl/strings/str_cat.h"
 #include "spdlog/spdlog.h"
 #include "src/server/runtime/mutation.h"
-#include "src/storage/history/history.h"
 #include "src/storage/member/boot_record.h"
 #include "src/storage/member/new_member.h"
 #include "src/storage/member/set_aside.h"
 #include "src/storage/member/stored_history.h"
 #include "src/storage/member/wal_dir.h"
+#include "src/storage/state_machine/history.h"
 
 namespace stele::server {
 namespace {

@@ -19,11 +19,11 @@
 #include "src/server/recovery/wal_location.h"
 #include "src/storage/engine/flush_fence.h"
 #include "src/storage/file_system.h"
-#include "src/storage/log_store.h"
 #include "src/storage/member/current_store.h"
 #include "src/storage/member/data_dir.h"
 #include "src/storage/member/disk.h"
 #include "src/storage/member/identity.h"
+#include "src/storage/wal/log_store.h"
 
 namespace stele::server {
 

@@ -14,7 +14,7 @@
 #include "src/storage/file_system.h"
 #include "src/storage/member/founding.h"
 #include "src/storage/member/identity.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stele::server {
 

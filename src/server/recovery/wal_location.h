@@ -11,10 +11,10 @@
 
 #include "absl/status/statusor.h"
 #include "src/server/flags/options.h"
-#include "src/storage/log_store.h"
 #include "src/storage/member/data_dir.h"
 #include "src/storage/member/disk.h"
 #include "src/storage/member/identity.h"
+#include "src/storage/wal/log_store.h"
 
 namespace stele::server {
 

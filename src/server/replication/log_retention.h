@@ -8,7 +8,7 @@
 #include "absl/time/time.h"
 #include "src/raft/raw_node.h"
 #include "src/server/runtime/clock.h"
-#include "src/storage/log_store.h"
+#include "src/storage/wal/log_store.h"
 
 namespace stele::server {
 

@@ -32,7 +32,7 @@
 #include "src/server/runtime/mailbox.h"
 #include "src/server/runtime/pump.h"
 #include "src/storage/engine/flush_fence.h"
-#include "src/storage/log_store.h"
+#include "src/storage/wal/log_store.h"
 
 namespace stele::server {
 

@@ -14,7 +14,7 @@
 #include "src/server/runtime/clock.h"
 #include "src/server/runtime/mailbox.h"
 #include "src/server/runtime/pump.h"
-#include "src/storage/log_store.h"
+#include "src/storage/wal/log_store.h"
 
 namespace stele::server {
 

@@ -13,7 +13,7 @@
 #include "src/server/rpc/call.h"
 #include "src/storage/auth/auth_state.h"
 #include "src/storage/auth/request_needs.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stele::server {
 

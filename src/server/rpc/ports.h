@@ -20,7 +20,7 @@
 #include "src/server/rpc/call.h"
 #include "src/server/rpc/service_state.h"
 #include "src/storage/backup/backup_source.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stelepb {
 class ReportResponse;

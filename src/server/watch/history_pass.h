@@ -15,7 +15,7 @@
 #include "absl/status/status.h"
 #include "src/server/watch/watch_response.h"
 #include "src/server/watch/watcher.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stele::server {
 

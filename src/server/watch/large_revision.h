@@ -15,7 +15,7 @@
 #include "src/server/rpc/answer_memory.h"
 #include "src/server/rpc/call.h"
 #include "src/server/watch/key_range_map.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stele::server {
 

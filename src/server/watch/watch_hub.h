@@ -33,7 +33,7 @@
 #include "src/server/watch/watch_inbox.h"
 #include "src/server/watch/watch_response.h"
 #include "src/server/watch/watcher_table.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stele::server {
 

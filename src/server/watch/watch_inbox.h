@@ -19,7 +19,7 @@
 #include "proto/rpc.pb.h"
 #include "src/server/rpc/call.h"
 #include "src/server/watch/watcher.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stele::server {
 

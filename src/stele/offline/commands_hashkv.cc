@@ -15,8 +15,8 @@
 #include "src/command/exit_status.h"
 #include "src/command/rows.h"
 #include "src/storage/backup/backup_state.h"
+#include "src/storage/mvcc/state_machine.h"
 #include "src/storage/posix_file_system.h"
-#include "src/storage/state_machine/state_machine.h"
 
 namespace stele::cli {
 namespace {

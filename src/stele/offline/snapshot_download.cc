@@ -11,7 +11,7 @@
 #include "src/command/go_text.h"
 #include "src/command/progress.h"
 #include "src/stele/offline/snapshot_file.h"
-#include "src/storage/backup/sha256.h"
+#include "src/storage/sha256.h"
 #include "src/storage/synced_file.h"
 
 namespace stele::cli {

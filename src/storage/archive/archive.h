@@ -13,7 +13,7 @@
 #include "src/raft/types.h"
 #include "src/storage/archive/catalog.h"
 #include "src/storage/archive/location.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stele::archive {
 

@@ -8,12 +8,12 @@
 #include "absl/strings/str_cat.h"
 #include "src/raft/check.h"
 #include "src/storage/archive/segment_reader.h"
-#include "src/storage/auth/auth_table.h"
 #include "src/storage/mvcc/meta_keys.h"
 #include "src/storage/state_machine/apply_rules.h"
-#include "src/storage/state_machine/setting_table.h"
 #include "src/storage/state_machine/stored_state.h"
 #include "src/storage/synced_file.h"
+#include "src/storage/tables/auth_table.h"
+#include "src/storage/tables/setting_table.h"
 
 namespace stele::archive {
 namespace {

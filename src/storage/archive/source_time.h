@@ -9,7 +9,7 @@
 #include "absl/status/status.h"
 #include "proto/follow.pb.h"
 #include "proto/stele.pb.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stele::archive {
 

@@ -14,7 +14,7 @@
 #include "proto/command.pb.h"
 #include "proto/rpc.pb.h"
 #include "src/storage/auth/auth_state.h"
-#include "src/storage/lease/key_page.h"
+#include "src/storage/key_page.h"
 
 namespace stele::storage {
 

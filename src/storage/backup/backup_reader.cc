@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "src/storage/backup/sha256.h"
+#include "src/storage/sha256.h"
 #include "src/storage/wal/crc32c.h"
 #include "src/storage/wal/fixed_codec.h"
 

@@ -9,7 +9,7 @@
 #include "absl/status/status.h"
 #include "proto/backup.pb.h"
 #include "src/storage/backup/backup_format.h"
-#include "src/storage/backup/sha256.h"
+#include "src/storage/sha256.h"
 
 namespace stele::storage {
 

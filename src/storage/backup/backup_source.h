@@ -12,9 +12,9 @@
 #include "absl/status/statusor.h"
 #include "proto/backup.pb.h"
 #include "src/storage/backup/backup_format.h"
-#include "src/storage/backup/sha256.h"
 #include "src/storage/backup/snapshot_content.h"
 #include "src/storage/file_system.h"
+#include "src/storage/sha256.h"
 
 namespace stele::storage {
 

@@ -13,7 +13,7 @@
 #include "src/storage/etcd/export_etcd.h"
 #include "src/storage/etcd/import_etcd.h"
 #include "src/storage/etcd/snapshot_hash.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 #include "src/storage/wal/crc32c.h"
 
 namespace stele::storage {

@@ -5,9 +5,9 @@
 #include <span>
 #include <utility>
 
-#include "src/storage/backup/sha256.h"
 #include "src/storage/engine/rocks_engine.h"
 #include "src/storage/etcd/export_etcd.h"
+#include "src/storage/sha256.h"
 
 namespace stele::storage {
 namespace {

@@ -8,19 +8,19 @@
 #include <utility>
 
 #include "proto/mvcc.pb.h"
-#include "src/storage/alarm/alarm_table.h"
-#include "src/storage/auth/auth_table.h"
 #include "src/storage/etcd/bolt_writer.h"
 #include "src/storage/etcd/imported_state.h"
 #include "src/storage/etcd/own_records.h"
 #include "src/storage/etcd/snapshot_hash.h"
-#include "src/storage/follow/follow_rules.h"
-#include "src/storage/follow/follow_table.h"
 #include "src/storage/mvcc/key_codec.h"
 #include "src/storage/mvcc/meta_keys.h"
 #include "src/storage/mvcc/record_codec.h"
 #include "src/storage/mvcc/snapshot_source.h"
 #include "src/storage/state_machine/stored_state.h"
+#include "src/storage/tables/alarm_table.h"
+#include "src/storage/tables/auth_table.h"
+#include "src/storage/tables/follow_rules.h"
+#include "src/storage/tables/follow_table.h"
 
 namespace stele::storage {
 namespace {

@@ -13,17 +13,17 @@
 #include "proto/command.pb.h"
 #include "proto/mvcc.pb.h"
 #include "proto/rpc.pb.h"
-#include "src/storage/alarm/alarm_table.h"
-#include "src/storage/auth/auth_table.h"
 #include "src/storage/etcd/key_index.h"
 #include "src/storage/etcd/own_records.h"
-#include "src/storage/lease/lease_index.h"
-#include "src/storage/lease/lease_table.h"
 #include "src/storage/mvcc/key_codec.h"
+#include "src/storage/mvcc/lease_index.h"
 #include "src/storage/mvcc/meta_keys.h"
 #include "src/storage/mvcc/record_codec.h"
 #include "src/storage/state_machine/apply_rules.h"
 #include "src/storage/state_machine/stored_state.h"
+#include "src/storage/tables/alarm_table.h"
+#include "src/storage/tables/auth_table.h"
+#include "src/storage/tables/lease_table.h"
 
 namespace stele::storage {
 namespace {

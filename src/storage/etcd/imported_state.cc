@@ -5,12 +5,12 @@
 #include <optional>
 
 #include "fmt/format.h"
-#include "src/storage/alarm/alarm_table.h"
-#include "src/storage/auth/auth_table.h"
-#include "src/storage/lease/lease_table.h"
-#include "src/storage/membership/member_table.h"
 #include "src/storage/mvcc/kv_hash.h"
 #include "src/storage/mvcc/meta_keys.h"
+#include "src/storage/tables/alarm_table.h"
+#include "src/storage/tables/auth_table.h"
+#include "src/storage/tables/lease_table.h"
+#include "src/storage/tables/member_table.h"
 
 namespace stele::storage {
 namespace {

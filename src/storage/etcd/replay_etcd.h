@@ -5,7 +5,7 @@
 
 #include "absl/status/status.h"
 #include "proto/etcd_files.pb.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stele::storage {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "src/storage/backup/sha256.h"
+#include "src/storage/sha256.h"
 
 namespace stele::storage {
 

@@ -7,11 +7,11 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "src/storage/history/history.h"
-#include "src/storage/log_store.h"
 #include "src/storage/member/boot_record.h"
 #include "src/storage/member/replay_log.h"
 #include "src/storage/member/wal_dir.h"
+#include "src/storage/state_machine/history.h"
+#include "src/storage/wal/log_store.h"
 
 namespace stele::server {
 namespace {

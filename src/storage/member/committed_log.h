@@ -4,9 +4,9 @@
 #include "absl/status/status.h"
 #include "proto/boot.pb.h"
 #include "src/storage/file_system.h"
-#include "src/storage/log_store.h"
 #include "src/storage/member/data_dir.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
+#include "src/storage/wal/log_store.h"
 
 namespace stele::server {
 

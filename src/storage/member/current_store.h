@@ -24,8 +24,8 @@
 #include "absl/status/statusor.h"
 #include "src/storage/engine/engine.h"
 #include "src/storage/file_system.h"
-#include "src/storage/log_store.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
+#include "src/storage/wal/log_store.h"
 
 namespace stele::server {
 

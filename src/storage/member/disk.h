@@ -9,8 +9,8 @@
 #include "absl/status/statusor.h"
 #include "src/storage/engine/engine.h"
 #include "src/storage/file_system.h"
-#include "src/storage/log_store.h"
 #include "src/storage/member/disk_size.h"
+#include "src/storage/wal/log_store.h"
 
 namespace stele::storage {
 struct RocksEngineOptions;

@@ -5,13 +5,13 @@
 #include <utility>
 
 #include "src/storage/engine/rocks_options.h"
-#include "src/storage/history/history.h"
-#include "src/storage/log_store.h"
 #include "src/storage/member/boot_record.h"
 #include "src/storage/member/data_dir.h"
 #include "src/storage/member/data_origin.h"
 #include "src/storage/member/wal_dir.h"
 #include "src/storage/replace_file.h"
+#include "src/storage/state_machine/history.h"
+#include "src/storage/wal/log_store.h"
 
 namespace stele::server {
 namespace {

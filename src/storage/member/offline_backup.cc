@@ -9,7 +9,6 @@
 #include "fmt/format.h"
 #include "src/base/version.h"
 #include "src/storage/engine/rocks_engine.h"
-#include "src/storage/log_store.h"
 #include "src/storage/member/boot_record.h"
 #include "src/storage/member/committed_log.h"
 #include "src/storage/member/current_store.h"
@@ -17,6 +16,7 @@
 #include "src/storage/member/replay_log.h"
 #include "src/storage/member/stored_history.h"
 #include "src/storage/member/wal_dir.h"
+#include "src/storage/wal/log_store.h"
 
 namespace stele::server {
 namespace {

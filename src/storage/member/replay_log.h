@@ -3,8 +3,8 @@
 
 #include "absl/status/status.h"
 #include "src/raft/types.h"
-#include "src/storage/log_store.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
+#include "src/storage/wal/log_store.h"
 
 namespace stele::server {
 

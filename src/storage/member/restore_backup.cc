@@ -7,7 +7,6 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "src/storage/backup/backup_file.h"
-#include "src/storage/backup/sha256.h"
 #include "src/storage/engine/rocks_options.h"
 #include "src/storage/etcd/bolt_file.h"
 #include "src/storage/etcd/import_etcd.h"
@@ -16,6 +15,7 @@
 #include "src/storage/member/data_origin.h"
 #include "src/storage/member/new_member.h"
 #include "src/storage/member/wal_dir.h"
+#include "src/storage/sha256.h"
 #include "src/storage/synced_file.h"
 
 namespace stele::server {

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "fmt/format.h"
-#include "src/storage/history/history.h"
 #include "src/storage/member/boot_record.h"
 #include "src/storage/member/current_store.h"
+#include "src/storage/state_machine/history.h"
 
 namespace stele::server {
 namespace {

@@ -7,8 +7,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "proto/history.pb.h"
-#include "src/storage/log_store.h"
 #include "src/storage/member/disk.h"
+#include "src/storage/wal/log_store.h"
 
 namespace stele::server {
 

@@ -9,7 +9,6 @@
 #include "fmt/format.h"
 #include "proto/command.pb.h"
 #include "src/storage/deep_message.h"
-#include "src/storage/log_store.h"
 #include "src/storage/member/boot_record.h"
 #include "src/storage/member/data_dir.h"
 #include "src/storage/member/etcd_barrier.h"
@@ -19,6 +18,7 @@
 #include "src/storage/member/import_switch.h"
 #include "src/storage/member/member_switch.h"
 #include "src/storage/member/wal_dir.h"
+#include "src/storage/wal/log_store.h"
 
 namespace stele::server {
 namespace {

@@ -14,7 +14,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "src/storage/file_system.h"
-#include "src/storage/log_store.h"
+#include "src/storage/wal/log_store.h"
 
 namespace stele::server {
 

@@ -3,9 +3,9 @@
 #include <cstdint>
 #include <utility>
 
-#include "src/storage/lease/lease_index.h"
 #include "src/storage/mutation.h"
 #include "src/storage/mvcc/key_codec.h"
+#include "src/storage/mvcc/lease_index.h"
 
 namespace stele::storage {
 

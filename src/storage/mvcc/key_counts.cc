@@ -5,7 +5,7 @@
 #include <mutex>
 #include <utility>
 
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stele::storage {
 

@@ -6,7 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "src/storage/engine/engine.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stele::storage {
 

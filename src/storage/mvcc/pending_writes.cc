@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "src/raft/check.h"
-#include "src/storage/lease/lease_index.h"
 #include "src/storage/mutation.h"
 #include "src/storage/mvcc/event_reader.h"
 #include "src/storage/mvcc/key_codec.h"
+#include "src/storage/mvcc/lease_index.h"
 #include "src/storage/mvcc/snapshot_source.h"
 
 namespace stele::storage {

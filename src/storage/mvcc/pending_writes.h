@@ -25,7 +25,7 @@
 #include "src/storage/mvcc/change_writer.h"
 #include "src/storage/mvcc/key_source.h"
 #include "src/storage/mvcc/read_memory.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stele::storage {
 

@@ -4,7 +4,7 @@
 #include <functional>
 #include <utility>
 
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stele::storage {
 

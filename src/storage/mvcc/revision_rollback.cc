@@ -4,8 +4,8 @@
 #include <optional>
 #include <string>
 
-#include "src/storage/lease/lease_index.h"
 #include "src/storage/mvcc/key_codec.h"
+#include "src/storage/mvcc/lease_index.h"
 #include "src/storage/mvcc/record_codec.h"
 
 namespace stele::storage {

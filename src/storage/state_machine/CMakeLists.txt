@@ -1,35 +1,28 @@
 # MVCC, leases, members and the state machine over an engine.
 stele_library(stele_store
   SOURCES
-    ../alarm/alarm_table.cc
     ../auth/auth_changes.cc
     ../auth/auth_errors.cc
     ../auth/auth_state.cc
-    ../auth/auth_table.cc
     ../auth/key_set.cc
     ../auth/request_needs.cc
     ../deep_message.cc
-    ../follow/follow_table.cc
-    ../follow/piece_loader.cc
-    ../history/history.cc
-    ../lease/lease_index.cc
-    ../lease/lease_table.cc
-    ../membership/member_table.cc
     ../mvcc/change_log.cc
     ../mvcc/change_writer.cc
     ../mvcc/compactor.cc
     ../mvcc/compare.cc
+    ../mvcc/empty_spans.cc
     ../mvcc/errors.cc
     ../mvcc/event_reader.cc
     ../mvcc/kept_bytes.cc
     ../mvcc/key_codec.cc
-    ../mvcc/empty_spans.cc
     ../mvcc/key_counts.cc
     ../mvcc/key_interval.cc
     ../mvcc/key_total.cc
     ../mvcc/key_value_wire.cc
     ../mvcc/kv_hash.cc
     ../mvcc/latest_cursor.cc
+    ../mvcc/lease_index.cc
     ../mvcc/meta_cache.cc
     ../mvcc/meta_keys.cc
     ../mvcc/pending_writes.cc
@@ -43,6 +36,15 @@ stele_library(stele_store
     ../mvcc/value_cache.cc
     ../mvcc/value_reader.cc
     ../mvcc/written_values.cc
+    ../tables/alarm_table.cc
+    ../tables/auth_table.cc
+    ../tables/follow_table.cc
+    ../tables/lease_table.cc
+    ../tables/member_table.cc
+    ../tables/piece_loader.cc
+    ../tables/quota_record.cc
+    ../tables/quota_table.cc
+    ../tables/setting_table.cc
     apply_alarm.cc
     apply_auth.cc
     apply_cluster.cc
@@ -51,11 +53,9 @@ stele_library(stele_store
     apply_lease.cc
     apply_txn.cc
     command_cost.cc
+    history.cc
     packed_txn.cc
-    quota_record.cc
-    quota_table.cc
     refound.cc
-    setting_table.cc
     snapshot_view.cc
     space_use.cc
     state_digest.cc

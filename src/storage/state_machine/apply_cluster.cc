@@ -3,9 +3,9 @@
 #include <vector>
 
 #include "src/raft/conf_change.h"
-#include "src/storage/membership/member_table.h"
 #include "src/storage/mvcc/errors.h"
 #include "src/storage/state_machine/apply_pass.h"
+#include "src/storage/tables/member_table.h"
 
 namespace stele::storage {
 namespace {

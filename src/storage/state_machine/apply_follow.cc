@@ -5,10 +5,10 @@
 
 #include "src/base/quota_names.h"
 #include "src/storage/auth/auth_changes.h"
-#include "src/storage/follow/follow_rules.h"
-#include "src/storage/follow/piece_loader.h"
 #include "src/storage/mvcc/errors.h"
 #include "src/storage/state_machine/apply_pass.h"
+#include "src/storage/tables/follow_rules.h"
+#include "src/storage/tables/piece_loader.h"
 
 namespace stele::storage {
 namespace {

@@ -7,17 +7,17 @@
 #include "absl/status/status.h"
 #include "proto/command.pb.h"
 #include "src/raft/types.h"
-#include "src/storage/alarm/alarm_table.h"
-#include "src/storage/auth/auth_table.h"
-#include "src/storage/follow/follow_table.h"
-#include "src/storage/lease/lease_table.h"
 #include "src/storage/mvcc/kept_bytes.h"
 #include "src/storage/mvcc/pending_writes.h"
+#include "src/storage/mvcc/state_machine.h"
 #include "src/storage/state_machine/apply_rules.h"
 #include "src/storage/state_machine/command_cost.h"
-#include "src/storage/state_machine/quota_table.h"
-#include "src/storage/state_machine/state_machine.h"
 #include "src/storage/state_machine/stored_state.h"
+#include "src/storage/tables/alarm_table.h"
+#include "src/storage/tables/auth_table.h"
+#include "src/storage/tables/follow_table.h"
+#include "src/storage/tables/lease_table.h"
+#include "src/storage/tables/quota_table.h"
 
 namespace stele::storage {
 

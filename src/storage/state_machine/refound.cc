@@ -6,12 +6,12 @@
 #include <optional>
 #include <string>
 
-#include "src/storage/follow/follow_rules.h"
-#include "src/storage/follow/follow_table.h"
-#include "src/storage/membership/member_table.h"
 #include "src/storage/mvcc/compactor.h"
 #include "src/storage/mvcc/meta_keys.h"
 #include "src/storage/state_machine/stored_state.h"
+#include "src/storage/tables/follow_rules.h"
+#include "src/storage/tables/follow_table.h"
+#include "src/storage/tables/member_table.h"
 
 namespace stele::storage {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "src/storage/engine/engine.h"
 #include "src/storage/mvcc/read_memory.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 #include "src/storage/state_machine/stored_state.h"
 
 namespace stele::storage {

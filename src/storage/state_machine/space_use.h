@@ -5,7 +5,7 @@
 #include <cstdint>
 
 #include "src/storage/engine/engine.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stele::storage {
 

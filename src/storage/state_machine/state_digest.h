@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include "src/raft/types.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stele::storage {
 

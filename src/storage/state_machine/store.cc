@@ -9,15 +9,15 @@
 #include "src/raft/check.h"
 #include "src/raft/conf_change.h"
 #include "src/storage/deep_message.h"
-#include "src/storage/history/history.h"
-#include "src/storage/membership/member_table.h"
 #include "src/storage/mutation.h"
 #include "src/storage/mvcc/meta_keys.h"
 #include "src/storage/mvcc/revision_rollback.h"
+#include "src/storage/state_machine/history.h"
 #include "src/storage/state_machine/packed_txn.h"
 #include "src/storage/state_machine/snapshot_view.h"
 #include "src/storage/state_machine/state_digest.h"
 #include "src/storage/state_machine/txn.h"
+#include "src/storage/tables/member_table.h"
 
 namespace stele::storage {
 namespace {

@@ -6,15 +6,15 @@
 #include <vector>
 
 #include "src/storage/engine/engine.h"
-#include "src/storage/lease/lease_table.h"
 #include "src/storage/mvcc/kept_bytes.h"
 #include "src/storage/mvcc/key_total.h"
 #include "src/storage/mvcc/pending_writes.h"
 #include "src/storage/mvcc/read_memory.h"
+#include "src/storage/mvcc/state_machine.h"
 #include "src/storage/state_machine/apply_pass.h"
-#include "src/storage/state_machine/setting_table.h"
-#include "src/storage/state_machine/state_machine.h"
 #include "src/storage/state_machine/stored_state.h"
+#include "src/storage/tables/lease_table.h"
+#include "src/storage/tables/setting_table.h"
 
 namespace stele::storage {
 

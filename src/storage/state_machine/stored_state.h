@@ -10,7 +10,7 @@
 #include "src/raft/types.h"
 #include "src/storage/mvcc/change_stamp.h"
 #include "src/storage/mvcc/compactor.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stele::storage {
 

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "src/raft/types.h"
-#include "src/storage/log_store.h"
+#include "src/storage/wal/log_store.h"
 
 namespace stele::storage::wal {
 

@@ -6,8 +6,8 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "src/storage/log_store.h"
 #include "src/storage/wal/crc32c.h"
+#include "src/storage/wal/log_store.h"
 #include "tests/server/fake_clock.h"
 #include "tests/sim/sim_file_system.h"
 

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "src/server/watch/key_range_map.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stele::server {
 

@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/raft/check.h"
 #include "src/raft/describe.h"
-#include "src/storage/state_machine/quota_record.h"
+#include "src/storage/tables/quota_record.h"
 #include "tests/history/history_checks.h"
 #include "tests/sim/cluster_history.h"
 #include "tests/sim/full/client_port.h"

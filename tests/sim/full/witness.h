@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "src/raft/types.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 #include "tests/history/history.h"
 #include "tests/sim/event_queue.h"
 #include "tests/sim/full/full_marks.h"

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 #include "tests/sim/recovery/image_disk.h"
 
 namespace stele::sim {

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "src/server/rpc/call.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 #include "tests/sim/event_queue.h"
 
 namespace stele::sim {

@@ -12,7 +12,7 @@
 #include "src/server/follow/source.h"
 #include "src/server/runtime/host.h"
 #include "src/storage/engine/mem_engine.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 #include "tests/sim/random_stream.h"
 #include "tests/sim/recovery/scheduler.h"
 

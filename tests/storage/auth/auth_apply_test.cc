@@ -8,7 +8,7 @@
 #include "src/storage/auth/auth_errors.h"
 #include "src/storage/auth/request_needs.h"
 #include "src/storage/engine/mem_engine.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stele::storage {
 namespace {

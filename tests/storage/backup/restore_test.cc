@@ -3,12 +3,12 @@
 #include <sys/stat.h>
 
 #include "src/storage/engine/rocks_engine.h"
-#include "src/storage/log_store.h"
 #include "src/storage/member/boot_record.h"
 #include "src/storage/member/data_dir.h"
 #include "src/storage/member/restore_backup.h"
+#include "src/storage/mvcc/state_machine.h"
 #include "src/storage/posix_file_system.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/wal/log_store.h"
 #include "tests/storage/backup/test_directory.h"
 
 namespace stele::server {

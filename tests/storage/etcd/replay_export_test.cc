@@ -5,7 +5,6 @@
 #include <string>
 
 #include "gtest/gtest.h"
-#include "src/storage/auth/auth_table.h"
 #include "src/storage/engine/mem_engine.h"
 #include "src/storage/etcd/bolt_file.h"
 #include "src/storage/etcd/bolt_writer.h"
@@ -13,6 +12,7 @@
 #include "src/storage/etcd/import_etcd.h"
 #include "src/storage/etcd/imported_state.h"
 #include "src/storage/etcd/replay_etcd.h"
+#include "src/storage/tables/auth_table.h"
 #include "tests/sim/sim_file_system.h"
 
 namespace stele::storage {

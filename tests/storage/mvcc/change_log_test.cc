@@ -10,7 +10,7 @@
 #include "proto/stele.pb.h"
 #include "src/storage/mvcc/key_interval.h"
 #include "src/storage/mvcc/meta_keys.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 #include "tests/storage/mvcc/random_commands.h"
 #include "tests/storage/mvcc/test_engines.h"
 

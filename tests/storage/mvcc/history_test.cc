@@ -1,4 +1,4 @@
-#include "src/storage/history/history.h"
+#include "src/storage/state_machine/history.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -9,7 +9,7 @@
 
 #include "gtest/gtest.h"
 #include "src/storage/engine/mem_engine.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stele::storage {
 namespace {

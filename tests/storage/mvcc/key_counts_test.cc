@@ -14,7 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/storage/engine/mem_engine.h"
 #include "src/storage/mvcc/key_total.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stele::storage {
 namespace {

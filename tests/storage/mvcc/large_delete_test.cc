@@ -11,7 +11,7 @@
 #include "src/raft/check.h"
 #include "src/storage/engine/mem_engine.h"
 #include "src/storage/mvcc/meta_keys.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stele::storage {
 namespace {

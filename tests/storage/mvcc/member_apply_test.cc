@@ -10,8 +10,8 @@
 
 #include "src/raft/conf_change.h"
 #include "src/storage/engine/mem_engine.h"
+#include "src/storage/mvcc/state_machine.h"
 #include "src/storage/state_machine/apply_rules.h"
-#include "src/storage/state_machine/state_machine.h"
 
 namespace stele::storage {
 namespace {

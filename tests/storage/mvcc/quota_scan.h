@@ -5,8 +5,8 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "src/storage/state_machine/quota_record.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
+#include "src/storage/tables/quota_record.h"
 
 namespace stele::storage {
 

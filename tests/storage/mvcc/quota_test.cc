@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "src/storage/state_machine/quota_record.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
+#include "src/storage/tables/quota_record.h"
 #include "tests/storage/mvcc/quota_scan.h"
 #include "tests/storage/mvcc/random_commands.h"
 #include "tests/storage/mvcc/test_engines.h"

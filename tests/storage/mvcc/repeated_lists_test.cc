@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stele::storage {
 namespace {

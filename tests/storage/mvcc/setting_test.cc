@@ -6,8 +6,8 @@
 
 #include "src/storage/engine/mem_engine.h"
 #include "src/storage/mvcc/meta_keys.h"
-#include "src/storage/state_machine/setting_table.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
+#include "src/storage/tables/setting_table.h"
 
 namespace stele::storage {
 namespace {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "proto/command.pb.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 
 namespace stele::storage {
 

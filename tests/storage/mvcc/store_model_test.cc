@@ -12,7 +12,7 @@
 
 #include "gtest/gtest.h"
 #include "src/storage/mvcc/meta_keys.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 #include "tests/storage/mvcc/random_commands.h"
 #include "tests/storage/mvcc/test_engines.h"
 #include "tests/storage/mvcc/version_bytes.h"

@@ -32,7 +32,7 @@
 #include "src/storage/engine/mem_engine.h"
 #include "src/storage/mvcc/key_codec.h"
 #include "src/storage/mvcc/record_codec.h"
-#include "src/storage/state_machine/state_machine.h"
+#include "src/storage/mvcc/state_machine.h"
 #include "tests/paths.h"
 
 namespace stele::storage {

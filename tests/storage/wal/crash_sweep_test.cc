@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "src/storage/log_store.h"
+#include "src/storage/wal/log_store.h"
 #include "tests/storage/wal/wal_fixture.h"
 
 namespace stele::storage {

@@ -5,7 +5,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "src/storage/log_store.h"
+#include "src/storage/wal/log_store.h"
 #include "src/storage/wal/record.h"
 #include "tests/storage/wal/wal_fixture.h"
 

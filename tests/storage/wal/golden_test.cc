@@ -8,8 +8,8 @@
 #include <string>
 
 #include "gtest/gtest.h"
-#include "src/storage/log_store.h"
 #include "src/storage/posix_file_system.h"
+#include "src/storage/wal/log_store.h"
 #include "tests/paths.h"
 #include "tests/storage/wal/wal_fixture.h"
 

@@ -1,6 +1,6 @@
 // What the log store promises its caller on a disk without damage, through starts and crashes.
 
-#include "src/storage/log_store.h"
+#include "src/storage/wal/log_store.h"
 
 #include <algorithm>
 #include <string>

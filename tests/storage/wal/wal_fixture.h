@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "src/storage/log_store.h"
+#include "src/storage/wal/log_store.h"
 #include "tests/sim/sim_file_system.h"
 
 namespace stele::storage {

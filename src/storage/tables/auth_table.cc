@@ -1,4 +1,4 @@
-#include "src/storage/auth/auth_table.h"
+#include "src/storage/tables/auth_table.h"
 
 #include <algorithm>
 #include <memory>

@@ -9,7 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "src/storage/engine/engine.h"
-#include "src/storage/lease/key_page.h"
+#include "src/storage/key_page.h"
 
 namespace stele::storage {
 

@@ -1,4 +1,4 @@
-#include "src/storage/follow/piece_loader.h"
+#include "src/storage/tables/piece_loader.h"
 
 #include <map>
 #include <optional>

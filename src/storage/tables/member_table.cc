@@ -1,4 +1,4 @@
-#include "src/storage/membership/member_table.h"
+#include "src/storage/tables/member_table.h"
 
 #include <memory>
 #include <string>

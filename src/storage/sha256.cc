@@ -1,4 +1,4 @@
-#include "src/storage/backup/sha256.h"
+#include "src/storage/sha256.h"
 
 #include <openssl/evp.h>
 

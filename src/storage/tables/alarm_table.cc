@@ -1,4 +1,4 @@
-#include "src/storage/alarm/alarm_table.h"
+#include "src/storage/tables/alarm_table.h"
 
 #include <memory>
 

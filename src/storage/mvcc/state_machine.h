@@ -26,7 +26,7 @@
 #include "src/raft/types.h"
 #include "src/storage/auth/auth_state.h"
 #include "src/storage/engine/engine.h"
-#include "src/storage/lease/key_page.h"
+#include "src/storage/key_page.h"
 #include "src/storage/mvcc/empty_span_limits.h"
 #include "src/storage/mvcc/key_count_limits.h"
 #include "src/storage/mvcc/range_bounds.h"

@@ -15,7 +15,7 @@
 #include "src/storage/engine/engine.h"
 #include "src/storage/mvcc/key_source.h"
 #include "src/storage/mvcc/written_values.h"
-#include "src/storage/state_machine/quota_record.h"
+#include "src/storage/tables/quota_record.h"
 
 namespace stele::storage {
 

@@ -1,4 +1,4 @@
-#include "src/storage/state_machine/quota_record.h"
+#include "src/storage/tables/quota_record.h"
 
 #include <map>
 

@@ -1,4 +1,4 @@
-#include "src/storage/follow/follow_table.h"
+#include "src/storage/tables/follow_table.h"
 
 #include <optional>
 

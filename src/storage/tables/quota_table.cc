@@ -1,4 +1,4 @@
-#include "src/storage/state_machine/quota_table.h"
+#include "src/storage/tables/quota_table.h"
 
 #include <algorithm>
 #include <memory>
@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/raft/check.h"
 #include "src/storage/mvcc/meta_keys.h"
-#include "src/storage/state_machine/setting_table.h"
+#include "src/storage/tables/setting_table.h"
 
 namespace stele::storage {
 namespace {

@@ -7,7 +7,7 @@
 #include "absl/status/statusor.h"
 #include "proto/follow.pb.h"
 #include "src/storage/engine/engine.h"
-#include "src/storage/state_machine/quota_table.h"
+#include "src/storage/tables/quota_table.h"
 
 namespace stele::storage {
 

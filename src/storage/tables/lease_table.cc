@@ -1,4 +1,4 @@
-#include "src/storage/lease/lease_table.h"
+#include "src/storage/tables/lease_table.h"
 
 #include <memory>
 #include <string>

@@ -1,4 +1,4 @@
-#include "src/storage/log_store.h"
+#include "src/storage/wal/log_store.h"
 
 #include <utility>
 #include <variant>

@@ -1,4 +1,4 @@
-#include "src/storage/state_machine/setting_table.h"
+#include "src/storage/tables/setting_table.h"
 
 #include <memory>
 

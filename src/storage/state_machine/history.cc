@@ -1,4 +1,4 @@
-#include "src/storage/history/history.h"
+#include "src/storage/state_machine/history.h"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
@@ -8,10 +8,10 @@
 #include <string>
 #include <string_view>
 
-#include "src/storage/membership/member_table.h"
 #include "src/storage/mvcc/meta_keys.h"
 #include "src/storage/mvcc/record_codec.h"
 #include "src/storage/state_machine/stored_state.h"
+#include "src/storage/tables/member_table.h"
 
 namespace stele::storage {
 namespace {

@@ -1,4 +1,4 @@
-#include "src/storage/lease/lease_index.h"
+#include "src/storage/mvcc/lease_index.h"
 
 #include <limits>
 #include <memory>
