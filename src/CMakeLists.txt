@@ -13,5 +13,5 @@ stele_share_headers(
   stele_store stele_backup_state stele_member stele_rpc stele_front stele_tls stele_gateway stele_auth
   stele_audit stele_api stele_replication stele_watch stele_lease stele_membership stele_maintenance
   stele_peer stele_monitoring stele_flags stele_recovery stele_enrolment stele_node steled
-  stele_archive stele_server_backup stele_quota
+  stele_archive stele_import stele_server_backup stele_quota
   stele_command stele_cli stele_offline stele_records stele_history_plans stele_extensions stele)

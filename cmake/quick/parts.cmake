@@ -21,7 +21,7 @@ stele_joint_unit(support pki curl text text_files)
 stele_joint_unit(files member archive backup_state etcd_data_cold)
 stele_joint_unit(cluster node_cold node_cold:join_port api_cold:auth api_cold:election enrolment
   follow follow:grpc_source membership peer_cold recovery)
-stele_joint_unit(operations api_cold follow:forwarder maintenance monitoring node_cold:etcd_import
+stele_joint_unit(operations api_cold follow:forwarder maintenance monitoring import
   server_backup tls_cold:self_signed)
 stele_joint_unit(startup flags start monitoring:health_checks node_cold:cluster_join tls_cold)
 stele_joint_unit(command command checks discovery join_calls records system)

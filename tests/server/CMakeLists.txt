@@ -16,14 +16,14 @@ stele_test(stele_server_test
     metrics/meters_test.cc monitoring/recent_timings_test.cc
     peer/admission_test.cc peer/codec_test.cc peer/history_conflict_test.cc peer/peer_gate_test.cc
     peer/reverse_test.cc
-    recovery/import_check_test.cc recovery/import_plan_test.cc recovery/join_plan_test.cc
+    import/import_check_test.cc import/import_plan_test.cc recovery/join_plan_test.cc
     quota/user_turns_test.cc
     replication/bound_proposals_test.cc replication/link_choice_test.cc
     replication/leader_pace_test.cc replication/proposals_test.cc replication/reads_test.cc
     rpc/parse_request_test.cc rpc/queue_keys_test.cc
     runtime/log_pace_test.cc runtime/open_files_test.cc runtime/service_report_test.cc
     runtime/slow_requests_test.cc runtime/thread_runner_test.cc
-  LIBS stele_monitoring stele_recovery stele_engine_mem)
+  LIBS stele_import stele_monitoring stele_engine_mem)
 stele_unity_group(runtime/thread_runner_test.cc)
 # What the command line, the environment and the file say.
 stele_test(stele_flags_test

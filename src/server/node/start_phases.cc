@@ -1,15 +1,17 @@
 #include "src/server/node/start_phases.h"
 
+#include <functional>
 #include <string>
 #include <utility>
 
 #include "spdlog/spdlog.h"
+#include "src/base/prefix.h"
 #include "src/server/enrolment/first_start.h"
 #include "src/server/flags/srv_discovery.h"
 #include "src/server/front/http_routes.h"
-#include "src/server/node/etcd_import.h"
+#include "src/server/import/etcd_import.h"
+#include "src/server/import/etcd_origin.h"
 #include "src/server/node/listeners.h"
-#include "src/server/recovery/etcd_origin.h"
 #include "src/server/recovery/node_parts.h"
 #include "src/storage/member/listed_urls.h"
 
@@ -18,6 +20,19 @@ namespace {
 
 constexpr absl::Duration kDiscoveryTimeout = absl::Minutes(1);
 constexpr absl::Duration kOwnNameTimeout = absl::Seconds(30);  // as in etcd
+
+absl::Status ServePeerPortDuring(const Common& common, const MethodTable* methods,
+                                 ImportingProcess::Work work) {
+  Security security(&common);
+  if (absl::Status status = security.OpenTls(); !status.ok()) return status;
+  Front port(PeerFrontOptions(common.options, security.peer_tls()));
+  if (absl::Status status = port.Start(methods, NoHttpRoutes()); !status.ok()) {
+    return Prefix("--listen-peer-urls: ", status);
+  }
+  absl::Status status = work(*security.dialer());
+  port.GracefulStop(absl::Seconds(2));  // the last response may still be on its way
+  return status;
+}
 
 class StartPhases {
  public:
@@ -41,9 +56,15 @@ class StartPhases {
     auto origin = FindEtcdOrigin(process_.files, &options);
     if (!origin.ok()) return origin.status();
     if (*origin != nullptr) {
-      absl::Status status = ImportEtcdData(options, (*origin)->paths, [this] {
-        return process_.is_stop_asked("importing etcd's data", /*advances=*/true);
-      });
+      const Common common{options, *process_.host};
+      absl::Status status = ImportEtcdData(
+          options, (*origin)->paths,
+          {.host = process_.host,
+           .store_options = common.memory_budget.state_machine,
+           .while_serving = std::bind_front(ServePeerPortDuring, std::cref(common)),
+           .give_up = [this] {
+             return process_.is_stop_asked("importing etcd's data", /*advances=*/true);
+           }});
       if (!status.ok()) return status;
       origin->reset();
     }

@@ -1,7 +1,6 @@
 # The boot record, quarantine, repair and --force-new-cluster.
 stele_library(stele_recovery
-  SOURCES advice.cc boot_state.cc etcd_origin.cc fetch_members.cc import_check.cc
-          import_plan.cc import_survey.cc join_plan.cc kept_data.cc
+  SOURCES advice.cc boot_state.cc fetch_members.cc join_plan.cc kept_data.cc
           learner_restart.cc lifecycle.cc member_storage.cc moved_member.cc node_parts.cc repair.cc replace_self.cc wal_location.cc
           returning_member.cc ignored_flags.cc
   LIBS stele_flags stele_member stele_peer)

@@ -1,13 +1,13 @@
-#include "src/server/recovery/import_survey.h"
+#include "src/server/import/import_survey.h"
 
 #include <future>
 #include <utility>
 
 #include "proto/peer.pb.h"
+#include "src/server/import/etcd_probe.h"
+#include "src/server/import/import_plan.h"
+#include "src/server/import/import_service.h"
 #include "src/server/peer/call_once.h"
-#include "src/server/peer/etcd_probe.h"
-#include "src/server/peer/import_service.h"
-#include "src/server/recovery/import_plan.h"
 
 namespace stele::server {
 namespace {

@@ -1,4 +1,4 @@
-#include "src/server/recovery/etcd_origin.h"
+#include "src/server/import/etcd_origin.h"
 
 #include <string>
 #include <utility>

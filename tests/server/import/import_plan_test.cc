@@ -1,10 +1,10 @@
-#include "src/server/recovery/import_plan.h"
+#include "src/server/import/import_plan.h"
 
 #include <string>
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "src/server/peer/etcd_probe.h"
+#include "src/server/import/etcd_probe.h"
 
 namespace stele::server {
 namespace {

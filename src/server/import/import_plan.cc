@@ -1,4 +1,4 @@
-#include "src/server/recovery/import_plan.h"
+#include "src/server/import/import_plan.h"
 
 #include <algorithm>
 #include <tuple>

@@ -1,4 +1,4 @@
-#include "src/server/recovery/import_check.h"
+#include "src/server/import/import_check.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "src/server/node/etcd_import.h"
+#include "src/server/import/etcd_import.h"
 
 #include <algorithm>
 #include <atomic>
@@ -15,17 +15,13 @@
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/base/monotonic_time.h"
-#include "src/base/prefix.h"
 #include "src/server/flags/pod_names.h"
-#include "src/server/node/listeners.h"
-#include "src/server/node/security.h"
-#include "src/server/peer/import_service.h"
+#include "src/server/import/import_check.h"
+#include "src/server/import/import_plan.h"
+#include "src/server/import/import_service.h"
+#include "src/server/import/import_survey.h"
 #include "src/server/recovery/advice.h"
-#include "src/server/recovery/import_check.h"
-#include "src/server/recovery/import_plan.h"
-#include "src/server/recovery/import_survey.h"
 #include "src/server/recovery/node_parts.h"
-#include "src/server/runtime/system_host.h"
 #include "src/storage/etcd/import_etcd.h"
 #include "src/storage/etcd/imported_state.h"
 #include "src/storage/etcd/replay_etcd.h"
@@ -65,15 +61,6 @@ class WaitLog {
  private:
   std::string said_;
   absl::Time said_at_ = MonotonicNow();
-};
-
-class NotFoundRoutes final : public HttpRoutes {
- public:
-  void Handle(const HttpRequest& /*request*/, HttpRespond respond) override {
-    HttpResponse response;
-    response.status = 404;
-    respond(std::move(response));
-  }
 };
 
 // Fills the store from etcd's database on a thread of its own, while the members find each other.
@@ -123,18 +110,18 @@ class MemberImport {
  public:
   // All outlive this object.
   struct Dependencies {
-    const Common* common;
+    const Options* options;
+    const ImportingProcess* process;
     const PeerDialer* dialer;
     Disk* disk;
     const EtcdDir* etcd;
     ImportStaging* staging;
     ImportService* service;
-    const std::function<bool()>* give_up;
   };
 
   explicit MemberImport(const Dependencies& deps)
       : deps_(deps),
-        options_(deps.common->options),
+        options_(*deps.options),
         etcd_(*deps.etcd),
         advice_{options_.data_dir},
         database_(&etcd_.database, deps.staging->store()) {}
@@ -147,7 +134,7 @@ class MemberImport {
     AddUrls(etcd_.log);
     if (etcd_.log.members().empty()) AddUrlsOfFlags();
     const absl::Time began = MonotonicNow();
-    while (!(*deps_.give_up)()) {
+    while (!deps_.process->give_up()) {
       const ImportSurvey survey = SurveyImport(*deps_.dialer, urls_, request);
       if (survey.source) return Follow(*survey.source);
       if (survey.running) return JoinRunning(*survey.running);
@@ -239,7 +226,7 @@ class MemberImport {
         storage::DescribeImport(*deps_.staging->store()->Snapshot(), !others.empty());
     if (!state.ok()) return Failed(state.status());
     stelepb::ImportOrigin* const origin = state->mutable_origin();
-    origin->set_history_id(deps_.common->host.RandomId());
+    origin->set_history_id(deps_.process->host->RandomId());
     origin->set_last_term(log.last_term());
     origin->set_last_index(log.last_index());
     origin->set_term(term);
@@ -253,7 +240,7 @@ class MemberImport {
       return deps_.service->HasFetched(other.member_id());
     };
     while (!std::ranges::all_of(others, has_fetched) && MonotonicNow() < until) {
-      if ((*deps_.give_up)()) return Stopped();
+      if (deps_.process->give_up()) return Stopped();
       absl::SleepFor(kStepInterval / 5);
     }
     return absl::OkStatus();
@@ -322,7 +309,7 @@ class MemberImport {
   }
 
   absl::Status AwaitDatabase() {
-    while (!(*deps_.give_up)()) {
+    while (!deps_.process->give_up()) {
       if (std::optional<absl::Status> result = database_.Poll()) return *result;
     }
     return Stopped();
@@ -335,14 +322,14 @@ class MemberImport {
     if (last == etcd_.applied_index) return absl::OkStatus();
     spdlog::info("import: applying the entries {} to {}, which etcd's database lacks",
                  etcd_.applied_index + 1, last);
-    const auto store = storage::StateMachine::Open(deps_.staging->store(),
-                                                   deps_.common->memory_budget.state_machine);
+    const auto store =
+        storage::StateMachine::Open(deps_.staging->store(), deps_.process->store_options);
     if (!store.ok()) return store.status();
     // etcd's minimum is one and a half election timeouts, in whole heartbeats, rounded up.
     const std::int64_t ticks = 3 * (options_.election_timeout_ms / options_.heartbeat_interval_ms);
     const std::int64_t ttl_seconds_min = (ticks / 2 * options_.heartbeat_interval_ms + 999) / 1000;
     for (std::uint64_t index = etcd_.applied_index; index++ < last;) {
-      if ((*deps_.give_up)()) return Stopped();
+      if (deps_.process->give_up()) return Stopped();
       const absl::StatusOr<etcdfilespb::Entry> entry = read(index);
       if (!entry.ok()) return entry.status();
       absl::Status status = storage::ReplayEtcdEntry(*entry, ttl_seconds_min, store->get());
@@ -385,7 +372,7 @@ class MemberImport {
 }  // namespace
 
 absl::Status ImportEtcdData(const Options& options, const EtcdPaths& paths,
-                            const std::function<bool()>& give_up) {
+                            const ImportingProcess& process) {
   storage::PosixFileSystem fs;
   LocalDisk disk(&fs);
   const ImportAdvice advice{options.data_dir};
@@ -406,21 +393,11 @@ absl::Status ImportEtcdData(const Options& options, const EtcdPaths& paths,
     return advice.Explain(space);
   }
 
-  SystemHost host;
-  const Common common{options, host};
-  Security security(&common);
-  if (absl::Status status = security.OpenTls(); !status.ok()) return status;
   ImportService service(&*etcd);
-  NotFoundRoutes routes;
-  Front port(PeerFrontOptions(options, security.peer_tls()));
-  if (absl::Status status = port.Start(&service, &routes); !status.ok()) {
-    return Prefix("--listen-peer-urls: ", status);
-  }
-  absl::Status status =
-      MemberImport({&common, security.dialer(), &disk, &*etcd, staging->get(), &service, &give_up})
-          .Run();
-  port.GracefulStop(kProgressInterval);  // the last response may still be on its way
-  return status;
+  return process.while_serving(&service, [&](const PeerDialer& dialer) {
+    return MemberImport({&options, &process, &dialer, &disk, &*etcd, staging->get(), &service})
+        .Run();
+  });
 }
 
 absl::Status AwaitEtcdStopped(const Options& options, storage::FileSystem* fs,

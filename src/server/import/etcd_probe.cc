@@ -1,4 +1,4 @@
-#include "src/server/peer/etcd_probe.h"
+#include "src/server/import/etcd_probe.h"
 
 #include <poll.h>
 #include <sys/socket.h>

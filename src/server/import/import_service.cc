@@ -1,4 +1,4 @@
-#include "src/server/peer/import_service.h"
+#include "src/server/import/import_service.h"
 
 #include <memory>
 #include <utility>
