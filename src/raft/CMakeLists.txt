@@ -9,7 +9,6 @@ stele_library(stele_raft
     core_replication.cc
     core_snapshot.cc
     core_step.cc
-    describe.cc
     inflights.cc
     invariants.cc
     progress.cc

@@ -44,6 +44,9 @@ set_source_files_properties(${decoders} DIRECTORY ${directories} PROPERTIES
   COMPILE_OPTIONS "${instrument}" SKIP_UNITY_BUILD_INCLUSION ON)
 
 stele_library(stele_sim_file_system SOURCES ../sim/sim_file_system.cc LIBS absl::status absl::statusor)
+stele_library(stele_engine_mem
+  SOURCES ../storage/engine/mem_engine.cc ../storage/engine/persistent_map.cc
+  LIBS absl::status absl::statusor absl::strings)
 stele_library(stele_fuzz_entry SOURCES fuzz_target.cc libfuzzer_entry.cc LIBS absl::function_ref)
 target_compile_options(stele_fuzz_entry PUBLIC ${instrument})
 stele_library(stele_fuzz_support

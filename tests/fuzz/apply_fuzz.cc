@@ -7,9 +7,9 @@
 #include "src/raft/check.h"
 #include "src/server/api/validate.h"
 #include "src/storage/deep_message.h"
-#include "src/storage/engine/mem_engine.h"
 #include "src/storage/mvcc/state_machine.h"
 #include "tests/fuzz/fuzz_target.h"
+#include "tests/storage/engine/mem_engine.h"
 
 namespace stele::storage {
 namespace {

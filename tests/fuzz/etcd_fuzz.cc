@@ -7,12 +7,12 @@
 
 #include "proto/mvcc.pb.h"
 #include "src/raft/check.h"
-#include "src/storage/engine/mem_engine.h"
 #include "src/storage/etcd/import_etcd.h"
 #include "src/storage/mvcc/key_codec.h"
 #include "src/storage/mvcc/state_machine.h"
 #include "tests/fuzz/fuzz_target.h"
 #include "tests/sim/sim_file_system.h"
+#include "tests/storage/engine/mem_engine.h"
 #include "tests/storage/etcd/bolt_pages.h"
 
 namespace stele::storage {

@@ -3,12 +3,12 @@
 #include <string>
 
 #include "src/raft/check.h"
-#include "src/storage/engine/mem_engine.h"
 #include "src/storage/etcd/etcd_members.h"
 #include "src/storage/etcd/etcd_wal.h"
 #include "src/storage/etcd/replay_etcd.h"
 #include "tests/fuzz/fuzz_target.h"
 #include "tests/sim/sim_file_system.h"
+#include "tests/storage/engine/mem_engine.h"
 #include "tests/storage/etcd/etcd_wal_builder.h"
 
 namespace stele::storage {

@@ -3,12 +3,12 @@
 #include <string>
 
 #include "src/raft/check.h"
-#include "src/storage/engine/mem_engine.h"
 #include "src/storage/member/boot_record.h"
 #include "src/storage/member/current_store.h"
 #include "src/storage/wal/crc32c.h"
 #include "tests/fuzz/fuzz_target.h"
 #include "tests/sim/sim_file_system.h"
+#include "tests/storage/engine/mem_engine.h"
 
 namespace stele::server {
 namespace {

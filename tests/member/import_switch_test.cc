@@ -5,7 +5,6 @@
 #include <string>
 
 #include "gtest/gtest.h"
-#include "src/storage/engine/mem_engine.h"
 #include "src/storage/member/boot_record.h"
 #include "src/storage/member/data_dir.h"
 #include "src/storage/member/import_record.h"
@@ -16,6 +15,7 @@
 #include "src/storage/replace_file.h"
 #include "tests/sim/recovery/etcd_model.h"
 #include "tests/sim/sim_file_system.h"
+#include "tests/storage/engine/mem_engine.h"
 
 namespace stele::server {
 namespace {

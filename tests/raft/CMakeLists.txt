@@ -1,4 +1,5 @@
 # Tests of src/raft.
+stele_library(stele_raft_describe SOURCES describe.cc LIBS stele_raft)
 stele_test(stele_raft_test OPTIMIZED
   SOURCES
     cluster_test.cc
@@ -12,7 +13,7 @@ stele_test(stele_raft_test OPTIMIZED
     script_cluster.cc
     script_test.cc
     test_node.cc
-  LIBS stele_raft absl::flat_hash_set
+  LIBS stele_raft_describe absl::flat_hash_set
   EXCLUDED_CASES *.DISABLED_ThreeTerms
   PLANTING_CASES PlantedBugs/* CoreMutantTest.* Script.*_mutation
   TIMEOUT 180)

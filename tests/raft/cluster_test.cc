@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "src/raft/conf_change.h"
-#include "src/raft/describe.h"
+#include "tests/raft/describe.h"
 #include "tests/raft/test_node.h"
 
 namespace stele::raft {

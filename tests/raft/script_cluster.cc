@@ -6,7 +6,7 @@
 
 #include "src/raft/check.h"
 #include "src/raft/conf_change.h"
-#include "src/raft/describe.h"
+#include "tests/raft/describe.h"
 
 namespace stele::raft {
 namespace {

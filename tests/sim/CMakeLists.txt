@@ -36,8 +36,8 @@ stele_library(stele_sim_world
     swarm_text.cc
     toy_store.cc
     world.cc
-  LIBS stele_sim_file_system stele_lease absl::any_invocable absl::strings absl::str_format
-       Threads::Threads)
+  LIBS stele_sim_file_system stele_lease stele_raft_describe absl::any_invocable absl::strings
+       absl::str_format Threads::Threads)
 add_executable(stele_sim stele_sim.cc)
 stele_optimize(1 COLD stele_sim)
 target_link_libraries(stele_sim PRIVATE stele_sim_world CLI11::CLI11)

@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/command.pb.h"
 #include "src/raft/conf_change.h"
-#include "src/raft/describe.h"
+#include "tests/raft/describe.h"
 
 namespace stele::sim {
 

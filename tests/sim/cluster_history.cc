@@ -5,8 +5,8 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
-#include "src/raft/describe.h"
 #include "src/raft/raft_log.h"
+#include "tests/raft/describe.h"
 
 namespace stele::sim {
 

@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/raft/conf_change.h"
-#include "src/raft/describe.h"
+#include "tests/raft/describe.h"
 #include "tests/sim/cluster_history.h"
 
 namespace stele::sim {

@@ -8,9 +8,9 @@
 #include "absl/time/time.h"
 #include "src/raft/check.h"
 #include "src/raft/conf_change.h"
-#include "src/raft/describe.h"
 #include "src/raft/raft_log.h"
 #include "src/server/replication/entry_effects.h"
+#include "tests/raft/describe.h"
 
 namespace stele::sim {
 namespace {

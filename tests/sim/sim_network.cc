@@ -4,7 +4,7 @@
 #include <utility>
 #include <variant>
 
-#include "src/raft/describe.h"
+#include "tests/raft/describe.h"
 
 namespace stele::sim {
 namespace {

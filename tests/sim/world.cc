@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/raft/check.h"
 #include "src/raft/conf_change.h"
-#include "src/raft/describe.h"
+#include "tests/raft/describe.h"
 #include "tests/sim/apply_room.h"
 #include "tests/sim/client_load.h"
 #include "tests/sim/cluster_history.h"

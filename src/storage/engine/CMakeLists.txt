@@ -1,7 +1,4 @@
-# The ordered store: RocksDB and in memory.
-stele_library(stele_engine_mem
-  SOURCES mem_engine.cc persistent_map.cc
-  LIBS absl::status absl::statusor absl::strings)
+# The ordered store on RocksDB.
 
 # From the archive RocksDB is called directly, and 3 MiB less of it are in memory. The thread
 # sanitizer's list of exceptions knows it as a library.

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "src/server/rpc/errors.h"
-#include "src/storage/engine/mem_engine.h"
 #include "src/storage/state_machine/command_cost.h"
 #include "tests/server/watch/fake_call.h"
+#include "tests/storage/engine/mem_engine.h"
 
 namespace stele::server {
 namespace {

@@ -15,8 +15,8 @@
 #include "src/server/api/client_methods.h"
 #include "src/server/auth/auth_gate.h"
 #include "src/server/auth/token_table.h"
-#include "src/storage/engine/mem_engine.h"
 #include "tests/server/fake_clock.h"
+#include "tests/storage/engine/mem_engine.h"
 
 namespace stele::server {
 

@@ -12,12 +12,12 @@
 #include "gtest/gtest.h"
 #include "proto/peer.pb.h"
 #include "src/server/peer/snapshot_files.h"
-#include "src/storage/engine/mem_engine.h"
 #include "src/storage/member/current_store.h"
 #include "src/storage/mvcc/meta_keys.h"
 #include "src/storage/state_machine/stored_state.h"
 #include "src/storage/wal/crc32c.h"
 #include "tests/sim/sim_file_system.h"
+#include "tests/storage/engine/mem_engine.h"
 
 namespace stele::server {
 namespace {

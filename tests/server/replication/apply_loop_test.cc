@@ -7,8 +7,8 @@
 #include <string>
 #include <utility>
 
-#include "src/storage/engine/mem_engine.h"
 #include "tests/sim/sim_file_system.h"
+#include "tests/storage/engine/mem_engine.h"
 
 namespace stele::server {
 namespace {

@@ -15,7 +15,6 @@
 #include "src/server/node/apply_stage.h"
 #include "src/server/rpc/ports.h"
 #include "src/server/watch/watch_service.h"
-#include "src/storage/engine/mem_engine.h"
 #include "src/storage/member/current_store.h"
 #include "tests/sim/application.h"
 #include "tests/sim/full/full_marks.h"
@@ -24,6 +23,7 @@
 #include "tests/sim/full/sim_call.h"
 #include "tests/sim/full/witness.h"
 #include "tests/sim/member.h"
+#include "tests/storage/engine/mem_engine.h"
 
 namespace stele::sim {
 

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "src/storage/engine/mem_engine.h"
 #include "src/storage/member/disk.h"
 #include "tests/sim/sim_file_system.h"
+#include "tests/storage/engine/mem_engine.h"
 
 namespace stele::sim {
 

@@ -11,10 +11,10 @@
 
 #include "src/server/follow/source.h"
 #include "src/server/runtime/host.h"
-#include "src/storage/engine/mem_engine.h"
 #include "src/storage/mvcc/state_machine.h"
 #include "tests/sim/random_stream.h"
 #include "tests/sim/recovery/scheduler.h"
+#include "tests/storage/engine/mem_engine.h"
 
 namespace stele::sim {
 

@@ -7,8 +7,8 @@
 
 #include "src/storage/auth/auth_errors.h"
 #include "src/storage/auth/request_needs.h"
-#include "src/storage/engine/mem_engine.h"
 #include "src/storage/mvcc/state_machine.h"
+#include "tests/storage/engine/mem_engine.h"
 
 namespace stele::storage {
 namespace {

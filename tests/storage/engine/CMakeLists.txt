@@ -1,3 +1,8 @@
+# The ordered store in memory, for tests and simulators.
+stele_library(stele_engine_mem
+  SOURCES mem_engine.cc persistent_map.cc
+  LIBS absl::status absl::statusor absl::strings)
+
 stele_test(stele_compaction_limiter_test
   SOURCES compaction_limiter_test.cc compaction_pace_test.cc
   LIBS stele_engine_rocks)

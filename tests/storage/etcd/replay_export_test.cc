@@ -5,7 +5,6 @@
 #include <string>
 
 #include "gtest/gtest.h"
-#include "src/storage/engine/mem_engine.h"
 #include "src/storage/etcd/bolt_file.h"
 #include "src/storage/etcd/bolt_writer.h"
 #include "src/storage/etcd/export_etcd.h"
@@ -14,6 +13,7 @@
 #include "src/storage/etcd/replay_etcd.h"
 #include "src/storage/tables/auth_table.h"
 #include "tests/sim/sim_file_system.h"
+#include "tests/storage/engine/mem_engine.h"
 
 namespace stele::storage {
 namespace {

@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "src/storage/engine/mem_engine.h"
 #include "src/storage/mvcc/key_total.h"
 #include "src/storage/mvcc/state_machine.h"
+#include "tests/storage/engine/mem_engine.h"
 
 namespace stele::storage {
 namespace {

@@ -9,9 +9,9 @@
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 #include "src/raft/check.h"
-#include "src/storage/engine/mem_engine.h"
 #include "src/storage/mvcc/meta_keys.h"
 #include "src/storage/mvcc/state_machine.h"
+#include "tests/storage/engine/mem_engine.h"
 
 namespace stele::storage {
 namespace {

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "src/raft/conf_change.h"
-#include "src/storage/engine/mem_engine.h"
 #include "src/storage/mvcc/state_machine.h"
 #include "src/storage/state_machine/apply_rules.h"
+#include "tests/storage/engine/mem_engine.h"
 
 namespace stele::storage {
 namespace {

@@ -11,8 +11,8 @@
 
 #include "absl/strings/escaping.h"
 #include "src/storage/deep_message.h"
-#include "src/storage/engine/mem_engine.h"
 #include "src/storage/mvcc/state_machine.h"
+#include "tests/storage/engine/mem_engine.h"
 
 namespace stele::storage {
 namespace {

@@ -4,10 +4,10 @@
 #include <string>
 #include <vector>
 
-#include "src/storage/engine/mem_engine.h"
 #include "src/storage/mvcc/meta_keys.h"
 #include "src/storage/mvcc/state_machine.h"
 #include "src/storage/tables/setting_table.h"
+#include "tests/storage/engine/mem_engine.h"
 
 namespace stele::storage {
 namespace {

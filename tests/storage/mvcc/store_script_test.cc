@@ -29,11 +29,11 @@
 
 #include "gtest/gtest.h"
 #include "src/raft/check.h"
-#include "src/storage/engine/mem_engine.h"
 #include "src/storage/mvcc/key_codec.h"
 #include "src/storage/mvcc/record_codec.h"
 #include "src/storage/mvcc/state_machine.h"
 #include "tests/paths.h"
+#include "tests/storage/engine/mem_engine.h"
 
 namespace stele::storage {
 namespace {

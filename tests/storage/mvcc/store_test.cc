@@ -9,10 +9,10 @@
 
 #include "gtest/gtest.h"
 #include "src/storage/deep_message.h"
-#include "src/storage/engine/mem_engine.h"
 #include "src/storage/mvcc/state_machine.h"
 #include "src/storage/state_machine/apply_rules.h"
 #include "src/storage/state_machine/stored_state.h"
+#include "tests/storage/engine/mem_engine.h"
 
 namespace stele::storage {
 namespace {

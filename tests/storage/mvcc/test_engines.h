@@ -6,7 +6,7 @@
 #include <string>
 
 #include "src/storage/engine/engine.h"
-#include "src/storage/engine/mem_engine.h"
+#include "tests/storage/engine/mem_engine.h"
 
 namespace stele::storage {
 

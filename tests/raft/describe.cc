@@ -1,4 +1,4 @@
-#include "src/raft/describe.h"
+#include "tests/raft/describe.h"
 
 #include <cstddef>
 #include <string_view>

@@ -1,4 +1,4 @@
-#include "src/storage/engine/mem_engine.h"
+#include "tests/storage/engine/mem_engine.h"
 
 #include <optional>
 #include <random>

@@ -1,4 +1,4 @@
-#include "src/storage/engine/persistent_map.h"
+#include "tests/storage/engine/persistent_map.h"
 
 #include <tuple>
 #include <utility>

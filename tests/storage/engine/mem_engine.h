@@ -12,7 +12,7 @@
 #include <string>
 
 #include "src/storage/engine/engine.h"
-#include "src/storage/engine/persistent_map.h"
+#include "tests/storage/engine/persistent_map.h"
 
 namespace stele::storage {
 
