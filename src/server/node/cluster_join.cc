@@ -8,6 +8,7 @@
 
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
+#include "src/base/status_macros.h"
 #include "src/raft/check.h"
 #include "src/server/recovery/fetch_members.h"
 #include "src/server/recovery/learner_restart.h"
@@ -25,12 +26,6 @@ namespace {
 constexpr absl::Duration kAdmissionPatience = absl::Milliseconds(500);
 // The same of a founder: those who are late may be those who have the data.
 constexpr absl::Duration kFoundingPatience = absl::Seconds(3);
-constexpr absl::Duration kFirstReportAfter = absl::Seconds(2);
-// Members of this member's own history get this long to answer before a conflict ends its start.
-constexpr absl::Duration kConflictPatience = absl::Seconds(1);
-constexpr absl::Duration kReportInterval = absl::Seconds(30);
-// How long a member that was told of its removal waits for somebody who knows the others.
-constexpr absl::Duration kRemovedPatience = absl::Seconds(2);
 // The leader takes a learner for running until it has been silent for two election timeouts.
 constexpr int kLearnerPatienceTimeouts = 10;
 constexpr int kFirstCampaigns = 20;
@@ -109,44 +104,51 @@ absl::Status ClusterJoin::SeekAdmissionOfOthers(const std::function<bool()>& giv
   }
   Admission admission = MakeAdmission(
       founding && options_.initial_members.size() > 1 ? kFoundingPatience : kAdmissionPatience);
-  const auto check_others = [&](Quorum without_leader) {
-    if (founding) return absl::OkStatus();
-    return guard_.CheckOthers(admission.knows_leader() ? Quorum::kLeader : without_leader);
-  };
-  absl::Status ends_with;
-  const absl::Duration began = host_.Now();
-  absl::Duration report_at = began + kFirstReportAfter;
-  absl::Duration look_at = report_at;
-  absl::Duration removed_until = absl::InfiniteDuration();
-  const auto stop_waiting = [&] {
-    const absl::Duration now = host_.Now();
-    if (!admission.cause().empty() && boot_.record().outdated().empty()) {
-      ends_with = boot_.NoteOutdated(admission.cause());
-      report_at = now;
-    }
-    if (now >= began + kConflictPatience && conflicts_.JudgeConflicts() == ConflictAction::kExit) {
-      ends_with = conflicts_.ConflictError();
-    }
-    if (ends_with.ok() && founding && now >= look_at) {
-      ends_with = bootstrapper_.CheckIsFirstStart();
-      look_at = host_.Now() + kFirstReportAfter;
-    }
-    if (ends_with.ok() && now >= report_at) ends_with = check_others(Quorum::kNone);
-    if (!ends_with.ok()) return true;
-    if (now >= report_at) {
-      report_at = now + kReportInterval;
-      ReportWaiting(admission);
-      if (now >= began + kReportInterval) spdlog::warn("{}", storage_.advice().NoQuorum());
-    }
-    // The member that reported the removal may not be in our list, so its response may never come.
-    if (lifecycle_.removed()) removed_until = std::min(removed_until, now + kRemovedPatience);
-    return now >= removed_until || give_up();
-  };
-  const Admission::Verdict verdict = SeekAdmission(&admission, &host_, WayToOthers(), stop_waiting);
-  if (ends_with.ok() && verdict == Admission::Verdict::kAdmitted) {
-    ends_with = check_others(Quorum::kMajority);
+  AdmissionWait wait = AdmissionWait::BeginningAt(host_.Now());
+  absl::Status status;
+  const Admission::Verdict verdict = SeekAdmission(&admission, &host_, WayToOthers(), [&] {
+    const AdmissionStep step = NextAdmissionStep(wait, FactsOf(admission, founding), host_.Now());
+    wait = step.next;
+    status = CarryOut(step.action, admission, founding);
+    return !status.ok() || step.action == AdmissionAction::kStop || give_up();
+  });
+  if (status.ok() && verdict == Admission::Verdict::kAdmitted && !founding) {
+    status = CheckOthers(admission, Quorum::kMajority);
   }
-  return ends_with.ok() ? Conclude(verdict, admission, give_up) : ends_with;
+  return status.ok() ? Conclude(verdict, admission, give_up) : status;
+}
+
+AdmissionFacts ClusterJoin::FactsOf(const Admission& admission, bool founding) const {
+  return {.is_bootstrapping = founding,
+          .has_unrecorded_cause = !admission.cause().empty() && boot_.record().outdated().empty(),
+          .has_lost_conflict = conflicts_.JudgeConflicts() == ConflictAction::kExit,
+          .is_removed = lifecycle_.removed()};
+}
+
+absl::Status ClusterJoin::CarryOut(AdmissionAction action, const Admission& admission,
+                                   bool founding) {
+  switch (action) {
+    case AdmissionAction::kWait:
+    case AdmissionAction::kStop:
+      return absl::OkStatus();
+    case AdmissionAction::kRecordOutdated:
+      return boot_.NoteOutdated(admission.cause());
+    case AdmissionAction::kFailOnConflict:
+      return conflicts_.ConflictError();
+    case AdmissionAction::kCheckIsNew:
+      return bootstrapper_.CheckIsFirstStart();
+    case AdmissionAction::kReport:
+    case AdmissionAction::kReportAndAdvise:
+      if (!founding) STELE_RETURN_IF_ERROR(CheckOthers(admission, Quorum::kNone));
+      ReportWaiting(admission);
+      if (action != AdmissionAction::kReport) spdlog::warn("{}", storage_.advice().NoQuorum());
+      return absl::OkStatus();
+  }
+  STELE_CHECK(false);
+}
+
+absl::Status ClusterJoin::CheckOthers(const Admission& admission, Quorum without_leader) const {
+  return guard_.CheckOthers(admission.knows_leader() ? Quorum::kLeader : without_leader);
 }
 
 void ClusterJoin::ReportWaiting(const Admission& admission) const {

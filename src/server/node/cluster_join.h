@@ -16,6 +16,7 @@
 #include "src/server/node/peers.h"
 #include "src/server/node/replica.h"
 #include "src/server/peer/admission.h"
+#include "src/server/start/admission_steps.h"
 #include "src/server/start/bootstrapper.h"
 #include "src/server/start/data_guard.h"
 
@@ -55,6 +56,9 @@ class ClusterJoin {
  private:
   Admission MakeAdmission(absl::Duration patience) const;
   AdmissionSurroundings WayToOthers() const;
+  AdmissionFacts FactsOf(const Admission& admission, bool founding) const;
+  absl::Status CarryOut(AdmissionAction action, const Admission& admission, bool founding);
+  absl::Status CheckOthers(const Admission& admission, Quorum without_leader) const;
   void ReportWaiting(const Admission& admission) const;
   absl::Status Conclude(Admission::Verdict verdict, const Admission& admission,
                         const std::function<bool()>& give_up);
