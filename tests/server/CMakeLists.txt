@@ -43,7 +43,7 @@ stele_unity_group(maintenance/scrub_test.cc)
 stele_test(stele_joining_test
   SOURCES enrolment/pki_test.cc start/start_plan_test.cc follow/switch_rules_test.cc
           follow/source_rules_test.cc membership/own_removal_test.cc membership/spares_test.cc
-          membership/stopping_pod_test.cc
+          membership/stopping_pod_test.cc start/admission_steps_test.cc follow/fallback_steps_test.cc
   LIBS stele_enrolment stele_follow stele_membership
   PLANTING_CASES *.TheRulesCatchPlantedBugs)
 add_subdirectory(auth)

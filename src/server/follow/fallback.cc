@@ -1,6 +1,5 @@
 #include "src/server/follow/fallback.h"
 
-#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -12,10 +11,6 @@
 
 namespace stele::server {
 namespace {
-
-// The absence after which clients may have returned to etcd. It is longer than an election, and
-// shorter than an operator needs to move clients.
-constexpr absl::Duration kAwayAfter = absl::Seconds(5);
 
 absl::Status EndWayBack(const FollowMember& member, const stelepb::FollowPlan& plan,
                         const absl::Status& cause) {
@@ -54,12 +49,12 @@ absl::Status OwnWriteError(std::int64_t revision) {
 
 bool Fallback::IsInDoubt() const {
   const std::lock_guard lock(mutex_);
-  return in_doubt_since_ || member_.Now() - served_at_ > kAwayAfter;
+  return absence_.IsInDoubt(member_.Now());
 }
 
 bool Fallback::WasAway() const {
   const std::lock_guard lock(mutex_);
-  return in_doubt_since_ || put_revision_ <= away_revision_;
+  return absence_.WasAway(put_revision_);
 }
 
 void Fallback::Tick() {
@@ -68,7 +63,10 @@ void Fallback::Tick() {
   if (!FollowsEtcd(plan) || plan.is_finished()) return;
   member_.replica.reader->Linearizable(
       [this, now = member_.Now()](const absl::StatusOr<Reader::View>& view) {
-        if (view.ok()) OnRead(now, **view);
+        if (!view.ok()) return;
+        const stelepb::FollowPlan& read = (*view)->follow().plan();
+        Advance(ClusterWasRead{now, ShipsToSource(read), read.is_source_silent(),
+                               (*view)->current_revision()});
       });
   std::unique_lock lock(mutex_);
   const std::vector<std::uint64_t> questions = std::exchange(unanswered_, {});
@@ -82,11 +80,6 @@ void Fallback::NoteQuestion(std::uint64_t id) {
   unanswered_.push_back(id);
 }
 
-void Fallback::NoteAnswer(std::uint64_t id) {
-  const std::lock_guard lock(mutex_);
-  if (id == question_) in_doubt_since_.reset();
-}
-
 void Fallback::TellMembers(std::uint64_t question, std::uint64_t answer) const {
   stelepb::Command command;
   command.mutable_caller()->set_server(true);
@@ -95,41 +88,24 @@ void Fallback::TellMembers(std::uint64_t question, std::uint64_t answer) const {
   member_.replica.proposer->Propose(&command, [](const storage::CommandResult&) {});
 }
 
-void Fallback::OnRead(absl::Duration asked_at, const storage::ReadView& view) {
-  const absl::Duration now = member_.Now();
+FallbackStep Fallback::Advance(const FallbackEvent& event) {
   const std::lock_guard lock(mutex_);
-  if (!view.follow().plan().is_source_silent()) apart_at_ = now + kAwayAfter;
-  if (!ShipsToSource(view.follow().plan())) {
-    in_doubt_since_.reset();
-    away_revision_ = -1;
-  } else if (now - served_at_ > kAwayAfter) {
-    in_doubt_since_ = now;
-    question_ = 0;
-    away_revision_ = view.current_revision();
-  } else if (now >= apart_at_) {
-    apart_at_ = absl::InfiniteDuration();
-    away_revision_ = view.current_revision();
-  }
-  served_at_ = std::max(served_at_, asked_at);
+  const FallbackStep step = NextFallbackStep(absence_, event, member_.Now());
+  absence_ = step.next;
+  return step;
 }
 
 absl::Status Fallback::Run() {
-  std::unique_lock lock(mutex_);
-  const std::optional<absl::Duration> since = in_doubt_since_;
-  lock.unlock();
-  if (!since && !(member_.Leads() && WasAway())) return absl::OkStatus();
+  using Result = CheckHasEnded::Result;
+  const FallbackStep before = Advance(CheckIsPossible{member_.Leads(), put_revision_});
+  if (before.action != FallbackAction::kCheckEtcd) return absl::OkStatus();
   absl::Status status = Settle().status();
-  lock.lock();
-  if (!since || since != in_doubt_since_ || absl::IsCancelled(status)) return status;
-  // An operator who has removed --follow has decided against etcd.
-  if (status.ok() || member_.source->endpoints().empty()) {
-    in_doubt_since_.reset();
-    return status;
-  }
-  if (question_ == 0) question_ = member_.replica.host->RandomId();
-  const std::uint64_t question = question_;
-  lock.unlock();
-  TellMembers(question, /*answer=*/0);
+  const Result failure = absl::IsCancelled(status) ? Result::kCancelled : Result::kFailed;
+  const FallbackStep after = Advance(
+      CheckHasEnded{before.next.in_doubt_since, status.ok() ? Result::kUnchanged : failure,
+                    !member_.source->endpoints().empty(), member_.replica.host->RandomId()});
+  if (after.action != FallbackAction::kAskMembers) return status;
+  TellMembers(after.next.question, /*answer=*/0);
   return absl::UnavailableError(absl::StrCat(
       "requests are refused, because clients may have returned to etcd while this cluster was "
       "away. If they have not, `stele follow finish` ends that. The cause: ",

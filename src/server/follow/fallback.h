@@ -1,13 +1,14 @@
 // Notices that clients have returned to the etcd that this cluster keeps current, while this
-// cluster was away (docs/internals/follow.md). Any thread.
+// cluster was away. It owns the member's `Absence`, and changes it only by the steps of
+// fallback_steps.h. Any thread may use it.
 #pragma once
 
 #include <atomic>
 #include <cstdint>
 #include <mutex>
-#include <optional>
 #include <vector>
 
+#include "src/server/follow/fallback_steps.h"
 #include "src/server/follow/follow_member.h"
 
 namespace stele::server {
@@ -27,12 +28,13 @@ class Fallback {
   // Whether the cluster was down or cut off from etcd, and has had no put since.
   bool WasAway() const;
 
-  // Call this a few times a second. It does not block.
+  // Starts a read of the cluster, and answers the other members' questions. Call this a few times
+  // a second. It does not block.
   void Tick();
   void NotePut(std::int64_t revision) { put_revision_ = revision; }
-  // Records the request of a member that cannot check etcd, and asks whether another is serving.
+  // Records the question of a member that cannot check etcd: whether another member is serving.
   void NoteQuestion(std::uint64_t id);
-  void NoteAnswer(std::uint64_t id);
+  void NoteAnswer(std::uint64_t id) { Advance(AnswerHasArrived{id}); }
   // Calls Settle if there is a reason to. Call this a few times a second. It blocks.
   absl::Status Run();
   // Returns etcd's revision if it can be kept current. Otherwise the leader changes the plan, and
@@ -40,19 +42,15 @@ class Fallback {
   absl::StatusOr<std::int64_t> Settle() const;
 
  private:
-  void OnRead(absl::Duration asked_at, const storage::ReadView& view);
+  FallbackStep Advance(const FallbackEvent& event);
   void TellMembers(std::uint64_t question, std::uint64_t answer) const;
   bool HasClientStreams() const;
 
   const FollowMember& member_;
   std::atomic<std::int64_t> put_revision_ = 0;
   mutable std::mutex mutex_;  // guards what follows
-  absl::Duration served_at_ = -absl::InfiniteDuration();
-  std::optional<absl::Duration> in_doubt_since_;
-  std::uint64_t question_ = 0;                          // of this doubt, once it was asked
-  std::vector<std::uint64_t> unanswered_;               // other members' questions
-  absl::Duration apart_at_ = absl::InfiniteDuration();  // unless the source answers before
-  std::int64_t away_revision_ = -1;
+  Absence absence_;
+  std::vector<std::uint64_t> unanswered_;  // other members' questions
 };
 
 }  // namespace stele::server
