@@ -8,7 +8,7 @@
 #include "absl/status/statusor.h"
 
 // Returns the absl::Status of the expression from the current function, unless it is OK.
-#define STELE_RETURN_IF_ERROR(...)               \
+#define STELE_TRY(...)                           \
   do {                                           \
     absl::Status stele_status = (__VA_ARGS__);   \
     if (!stele_status.ok()) return stele_status; \
@@ -17,8 +17,8 @@
 // Moves the value of an absl::StatusOr into `target`, or returns its error from the current
 // function. It expands to several statements, so a branch that has it needs braces.
 //
-//   STELE_ASSIGN_OR_RETURN(const std::string text, ReadFile(path));
-#define STELE_ASSIGN_OR_RETURN(target, ...) \
+//   STELE_TRY_ASSIGN(const std::string text, ReadFile(path));
+#define STELE_TRY_ASSIGN(target, ...) \
   STELE_ASSIGN_THROUGH(STELE_RESULT_OF_LINE(__LINE__), target, __VA_ARGS__)
 
 // NOLINTBEGIN(bugprone-macro-parentheses): `result` and `target` are declarations

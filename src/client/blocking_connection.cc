@@ -13,6 +13,7 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "src/base/socket_address.h"
+#include "src/base/status_macros.h"
 #include "src/base/tls_alert.h"
 
 namespace stele::client {
@@ -83,13 +84,10 @@ int RunServerCheck(X509_STORE_CTX* context, void* data) {
 
 absl::StatusOr<std::unique_ptr<BlockingConnection>> BlockingConnection::Open(
     const Endpoint& endpoint, const TlsFiles* tls, absl::Duration timeout) {
-  absl::StatusOr<Descriptor> fd = ConnectSocket(endpoint, timeout);
-  if (!fd.ok()) return fd.status();
-  std::unique_ptr<BlockingConnection> connection(new BlockingConnection(*std::move(fd)));
+  STELE_TRY_ASSIGN(Descriptor fd, ConnectSocket(endpoint, timeout));
+  std::unique_ptr<BlockingConnection> connection(new BlockingConnection(std::move(fd)));
   if (tls == nullptr) return connection;
-  if (absl::Status status = connection->StartTls(*tls, endpoint.Host()); !status.ok()) {
-    return status;
-  }
+  STELE_TRY(connection->StartTls(*tls, endpoint.Host()));
   return connection;
 }
 

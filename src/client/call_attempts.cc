@@ -4,6 +4,8 @@
 #include <thread>
 #include <utility>
 
+#include "src/base/status_macros.h"
+
 namespace stele::client {
 namespace {
 
@@ -14,9 +16,8 @@ constexpr absl::Duration kLastAttemptMin = absl::Milliseconds(100);
 
 absl::Status CallAttempts::Begin(grpc::ClientContext* context) {
   stage_ = Stage::kConnect;
-  absl::StatusOr<Connection> picked = connections_.Pick(limit_);
-  if (!picked.ok()) return picked.status();
-  connection_ = *std::move(picked);
+  STELE_TRY_ASSIGN(Connection picked, connections_.Pick(limit_));
+  connection_ = std::move(picked);
 
   stage_ = Stage::kLogin;
   const bool requires_leader = ShouldRequireLeader(kind_, connections_.endpoint_count(),

@@ -11,6 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "src/base/service_names.h"
+#include "src/base/status_macros.h"
 #include "src/client/service_json.h"
 #include "src/client/service_publisher.h"
 
@@ -74,7 +75,7 @@ std::string ServiceInstance::Address() const { return port == 0 ? host : HostAnd
 absl::StatusOr<std::unique_ptr<ServiceRegistration>> ServiceRegistration::Create(
     Client& client, ServiceInstance instance, RegistrationOptions options) {
   if (instance.name.empty()) instance.name = InstanceNameOf(instance.Address());
-  if (absl::Status valid = ValidateInstance(instance); !valid.ok()) return valid;
+  STELE_TRY(ValidateInstance(instance));
   if (options.ttl_seconds < 1) return absl::InvalidArgumentError("the TTL must be at least 1 s");
   auto publisher =
       std::make_unique<ServicePublisher>(client, std::move(instance), options.domain,

@@ -7,6 +7,7 @@
 #include "absl/time/clock.h"
 #include "src/base/host_name.h"
 #include "src/base/service_names.h"
+#include "src/base/status_macros.h"
 #include "src/client/boot_time.h"
 #include "src/client/resumption.h"
 
@@ -104,9 +105,8 @@ absl::Status ServicePublisher::Renew(CallOptions limit) {
     if (!absl::IsNotFound(renewed)) return renewed;
     lease_ = 0;
   }
-  const auto granted = client_.LeaseGrant(absl::ToInt64Seconds(ttl_), 0, limit);
-  if (!granted.ok()) return granted.status();
-  lease_ = granted->id();
+  STELE_TRY_ASSIGN(const auto granted, client_.LeaseGrant(absl::ToInt64Seconds(ttl_), 0, limit));
+  lease_ = granted.id();
   report_.since = absl::Now();
   for (Key& key : keys_) key.is_written = false;
   return absl::OkStatus();
@@ -116,7 +116,7 @@ absl::Status ServicePublisher::Reconcile(ServiceHealth given, const std::string&
                                          CallOptions limit) {
   constexpr int kRounds = 4;
   for (int round = 0; round < kRounds; ++round) {
-    if (absl::Status read = Read(limit); !read.ok()) return read;
+    STELE_TRY(Read(limit));
     const bool is_drained =
         keys_[kDrain].found || keys_[kMachineDrain].found || keys_[kAddressDrain].found;
     const Key& own = keys_[kRecord];
@@ -189,12 +189,11 @@ absl::Status ServicePublisher::ReadAllowed(CallOptions limit) {
   for (const Key& key : keys_) {
     if (key.may_read) txn.Then(GetOf(KeyRange::One(key.name)));
   }
-  const auto response = txn.Commit(client_, limit);
-  if (!response.ok()) return response.status();
-  auto next = response->responses().begin();
+  STELE_TRY_ASSIGN(const auto response, txn.Commit(client_, limit));
+  auto next = response.responses().begin();
   for (Key& key : keys_) {
     key.found.reset();
-    if (!key.may_read || next == response->responses().end()) continue;
+    if (!key.may_read || next == response.responses().end()) continue;
     for (const mvccpb::KeyValue& kv : (next++)->response_range().kvs()) key.found = kv;
   }
   return absl::OkStatus();

@@ -17,6 +17,7 @@
 #include "src/base/certificate_chain.h"
 #include "src/base/managed_authority.h"
 #include "src/base/pem_text.h"
+#include "src/base/status_macros.h"
 #include "src/client/tls_host_name.h"
 #include "src/client/tls_system_authorities.h"
 
@@ -104,9 +105,8 @@ absl::StatusOr<std::shared_ptr<const TlsFiles>> TlsFiles::Read(const TlsOptions&
     return absl::InvalidArgumentError("a certificate and its key must be given together");
   }
   std::shared_ptr<TlsFiles> files(new TlsFiles(options));
-  absl::Status status = files->ReadAuthorities();
-  if (!status.ok()) return status;
-  status = files->ReadIdentity();
+  STELE_TRY(files->ReadAuthorities());
+  absl::Status status = files->ReadIdentity();
   // A renewal may have come between reading the certificate and reading its key.
   if (!status.ok() && CanBeReadAgain(options.certificate_file) &&
       CanBeReadAgain(options.key_file)) {
@@ -149,16 +149,14 @@ absl::Status TlsFiles::ReadAuthorities() const {
 
 absl::Status TlsFiles::ReadIdentity() const {
   if (options_.certificate_file.empty()) return absl::OkStatus();
-  absl::StatusOr<std::string> certificate = ReadCanonicalPem(options_.certificate_file);
-  if (!certificate.ok()) return certificate.status();
-  absl::StatusOr<std::string> key = ReadCanonicalPem(options_.key_file);
-  if (!key.ok()) return key.status();
-  if (!key->empty() && *key == identity_->key && *certificate == identity_->certificate) {
+  STELE_TRY_ASSIGN(std::string certificate, ReadCanonicalPem(options_.certificate_file));
+  STELE_TRY_ASSIGN(std::string key, ReadCanonicalPem(options_.key_file));
+  if (!key.empty() && key == identity_->key && certificate == identity_->certificate) {
     return absl::OkStatus();
   }
   auto identity = std::make_shared<TlsIdentity>();
-  identity->certificate = *std::move(certificate);
-  identity->key = *std::move(key);
+  identity->certificate = std::move(certificate);
+  identity->key = std::move(key);
   identity->chain = CertificatesIn(identity->certificate);
   if (identity->chain.empty()) {
     return UnusableFile(options_.certificate_file, "is not a PEM file of valid certificates");

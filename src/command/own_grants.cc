@@ -9,6 +9,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_split.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/json_fields.h"
 #include "src/client/resumption.h"
 
@@ -45,14 +46,12 @@ std::string OwnUser(const client::Caller& caller) {
 }
 
 absl::StatusOr<std::vector<client::KeyRange>> ReadableRanges(const client::Caller& caller) {
-  const auto found = caller.client->UserGet(OwnUser(caller), caller.options);
-  if (!found.ok()) return found.status();
+  STELE_TRY_ASSIGN(const auto found, caller.client->UserGet(OwnUser(caller), caller.options));
   std::vector<client::KeyRange> ranges;
-  for (const std::string& name : found->roles()) {
+  for (const std::string& name : found.roles()) {
     if (name == "root") return std::vector{client::KeyRange::All()};
-    const auto role = caller.client->RoleGet(name, caller.options);
-    if (!role.ok()) return role.status();
-    for (const authpb::Permission& permission : role->perm()) {
+    STELE_TRY_ASSIGN(const auto role, caller.client->RoleGet(name, caller.options));
+    for (const authpb::Permission& permission : role.perm()) {
       if (permission.permtype() == authpb::Permission::WRITE) continue;
       ranges.push_back({permission.key(), permission.range_end()});
     }

@@ -15,13 +15,13 @@ struct Steps {
     return number == failing ? absl::DataLossError("step") : absl::OkStatus();
   }
   absl::StatusOr<std::unique_ptr<int>> Make(int number) {
-    STELE_RETURN_IF_ERROR(Run(number));
+    STELE_TRY(Run(number));
     return std::make_unique<int>(number);
   }
   absl::StatusOr<int> Sum() {
-    STELE_RETURN_IF_ERROR(Run(1));
-    STELE_ASSIGN_OR_RETURN(const std::unique_ptr<int> first, Make(2));
-    STELE_ASSIGN_OR_RETURN(const auto second, Make(3));
+    STELE_TRY(Run(1));
+    STELE_TRY_ASSIGN(const std::unique_ptr<int> first, Make(2));
+    STELE_TRY_ASSIGN(const auto second, Make(3));
     return *first + *second;
   }
 

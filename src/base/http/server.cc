@@ -16,6 +16,7 @@
 #include "src/base/descriptor.h"
 #include "src/base/http/connection.h"
 #include "src/base/http/exchange.h"
+#include "src/base/status_macros.h"
 
 namespace stele::http {
 namespace {
@@ -135,12 +136,11 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(ServerOptions options) {
   std::unique_ptr<ServerTls> tls;
   if (!options.tls.certificate.empty()) {
     tls = std::make_unique<ServerTls>(options.tls, options.warn);
-    if (absl::Status loaded = tls->Load(); !loaded.ok()) return loaded;
+    STELE_TRY(tls->Load());
   }
   server::SocketAddress address = addresses->front();
-  absl::StatusOr<Descriptor> listener = ListenOn(address);
-  if (!listener.ok()) return listener.status();
-  return std::make_unique<ThreadedServer>(std::move(options), std::move(tls), *std::move(listener),
+  STELE_TRY_ASSIGN(Descriptor listener, ListenOn(address));
+  return std::make_unique<ThreadedServer>(std::move(options), std::move(tls), std::move(listener),
                                           address);
 }
 

@@ -19,6 +19,7 @@
 #include "absl/strings/strip.h"
 #include "src/base/openssl_types.h"
 #include "src/base/sha256.h"
+#include "src/base/status_macros.h"
 
 namespace stele::pki {
 namespace {
@@ -191,16 +192,15 @@ std::string IdOfKey(const std::string& key) {
 }
 
 absl::StatusOr<Signer> NewSigner(const std::string& name, absl::Time now, absl::Duration lifetime) {
-  const absl::StatusOr<std::string> key = NewKey();
-  if (!key.ok()) return key.status();
-  const KeyPtr parsed = ReadKey(*key);
+  STELE_TRY_ASSIGN(const std::string key, NewKey());
+  const KeyPtr parsed = ReadKey(key);
   const Extensions extensions = {{NID_basic_constraints, "critical,CA:TRUE,pathlen:0"},
                                  {NID_key_usage, "critical,keyCertSign,cRLSign"},
                                  {NID_subject_key_identifier, "hash"}};
-  const auto certificate =
-      SignDraft({name, parsed.get(), now, lifetime, extensions}, nullptr, parsed.get());
-  if (!certificate.ok()) return certificate.status();
-  return Signer{*certificate, *key};
+  STELE_TRY_ASSIGN(
+      const auto certificate,
+      SignDraft({name, parsed.get(), now, lifetime, extensions}, nullptr, parsed.get()));
+  return Signer{certificate, key};
 }
 
 absl::StatusOr<std::string> Sign(const Signer& signer, const Subject& subject, absl::Time now,

@@ -11,6 +11,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "src/base/pki/private_file.h"
+#include "src/base/status_macros.h"
 
 namespace stele::pki {
 
@@ -39,8 +40,8 @@ absl::Status ClientFiles::WriteEndpoints(const std::vector<std::string>& urls) c
       absl::StrAppend(&script, "export ", prefix, name, "=", ShellWord(value), "\n");
     }
   }
-  const absl::Status status = WritePrivateFile(directory + "/endpoints", endpoints + "\n");
-  return status.ok() ? WritePrivateFile(environment(), script) : status;
+  STELE_TRY(WritePrivateFile(directory + "/endpoints", endpoints + "\n"));
+  return WritePrivateFile(environment(), script);
 }
 
 std::string ShellWord(const std::string& text) {

@@ -14,6 +14,7 @@
 #include "src/base/pki/key_pair.h"
 #include "src/base/pki/private_file.h"
 #include "src/base/prefix.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/time_text.h"
 
 namespace stele::pki {
@@ -27,15 +28,14 @@ Response AskInTurn(const std::vector<std::string>& members,
                    const std::function<Response(const std::string& url)>& ask) {
   std::vector<std::string> failures;
   for (const std::string& member : members) {
-    const absl::StatusOr<Address> address = ParseAddress(member);
-    if (!address.ok()) return address.status();
-    Response response = ask(address->JoinUrl());
+    STELE_TRY_ASSIGN(const Address address, ParseAddress(member));
+    Response response = ask(address.JoinUrl());
     const absl::Status& status = response.status();
     if (status.ok() || absl::IsPermissionDenied(status) || absl::IsFailedPrecondition(status) ||
         absl::IsInvalidArgument(status)) {
       return response;
     }
-    failures.push_back(absl::StrCat(address->JoinUrl(), ": ", status.message()));
+    failures.push_back(absl::StrCat(address.JoinUrl(), ": ", status.message()));
   }
   if (failures.empty()) return absl::FailedPreconditionError("no member's address is known");
   return absl::UnavailableError(absl::StrJoin(failures, "; "));
@@ -79,11 +79,10 @@ absl::Status ReloadIfPending(const ClientFiles& files, const RenewalOptions& opt
 
 // An empty `next_key` asks for a certificate for the present key.
 absl::StatusOr<JoinRequest> RenewalRequest(const KeyPair& pair, const std::string& next_key) {
-  const auto signing_request = MakeSigningRequest(pair.key, IdOfKey(next_key));
-  if (!signing_request.ok()) return signing_request.status();
+  STELE_TRY_ASSIGN(const auto signing_request, MakeSigningRequest(pair.key, IdOfKey(next_key)));
   JoinRequest request;
   request.set_kind(JoinRequest::RENEW);
-  request.set_signing_request(*signing_request);
+  request.set_signing_request(signing_request);
   request.set_next_signing_request(MakeSigningRequest(next_key).value_or(""));
   request.set_certificate(pair.certificate);
   return request;
@@ -95,10 +94,9 @@ absl::Status StoreRenewal(const stelepb::JoinResponse& response, const ClientFil
                           const std::string& next_key, KeyPair* pair) {
   absl::Status status = WritePrivateFile(files.ca(), ClientBundle(response.authorities()));
   if (status.ok() && !response.certificate().empty()) {
-    const absl::StatusOr<CertificateFacts> facts = Describe(response.certificate());
-    if (!facts.ok()) return facts.status();
+    STELE_TRY_ASSIGN(const CertificateFacts facts, Describe(response.certificate()));
     pair->certificate = response.certificate();
-    if (facts->key_id == IdOfKey(next_key)) pair->key = next_key;
+    if (facts.key_id == IdOfKey(next_key)) pair->key = next_key;
     status = WriteKeyPair(files.stem(), *pair);
   }
   if (!status.ok()) return status;
@@ -114,11 +112,8 @@ Response Enrol(const JoinTransport& transport, const std::vector<std::string>& m
     const Response greeting = transport(url, "", JoinRequest());
     if (!greeting.ok()) return absl::UnavailableError(greeting.status().message());
     const std::string pinned = directory + "/pinned-ca.crt";
-    absl::Status status = CheckGreeting(*greeting, token, url);
-    if (status.ok()) {
-      status = WritePrivateFile(pinned, greeting->authorities().current().client_certificate());
-    }
-    if (!status.ok()) return status;
+    STELE_TRY(CheckGreeting(*greeting, token, url));
+    STELE_TRY(WritePrivateFile(pinned, greeting->authorities().current().client_certificate()));
     Response response = transport(url, pinned, request);
     std::remove(pinned.c_str());
     return response;
@@ -145,9 +140,8 @@ absl::StatusOr<Renewal> RenewClient(const JoinTransport& transport,
   constexpr int kRequestsMax = 4;
   for (int i = 0; i < kRequestsMax; ++i) {
     // Members record nothing when they sign, so a next key that is lost does no harm.
-    const absl::StatusOr<std::string> next_key = keeps_key ? std::string() : NewKey();
-    if (!next_key.ok()) return next_key.status();
-    absl::StatusOr<JoinRequest> request = RenewalRequest(*pair, *next_key);
+    STELE_TRY_ASSIGN(const std::string next_key, keeps_key ? std::string() : NewKey());
+    absl::StatusOr<JoinRequest> request = RenewalRequest(*pair, next_key);
     if (!request.ok()) return server::Prefix(files.key() + ": ", request.status());
     request->set_is_unconfirmed(!renewal.reload.ok());
     request->set_watches(options.watches);
@@ -161,9 +155,8 @@ absl::StatusOr<Renewal> RenewClient(const JoinTransport& transport,
     const bool drops_ca = !ClientBundle(response->authorities())
                                .starts_with(ReadPrivateFile(files.ca()).value_or(""));
     const bool reloads = options.reload && (is_new || drops_ca);
-    absl::Status status = reloads ? WritePrivateFile(ReloadMark(files), "") : absl::OkStatus();
-    if (status.ok()) status = StoreRenewal(*response, files, *next_key, &*pair);
-    if (!status.ok()) return status;
+    STELE_TRY(reloads ? WritePrivateFile(ReloadMark(files), "") : absl::OkStatus());
+    STELE_TRY(StoreRenewal(*response, files, next_key, &*pair));
     if (reloads) renewal.reload = ReloadIfPending(files, options);
     if (!is_new) break;
     renewal.is_new = true;

@@ -19,6 +19,7 @@
 #include "src/base/descriptor.h"
 #include "src/base/file_replacement.h"
 #include "src/base/pki/private_file.h"
+#include "src/base/status_macros.h"
 
 namespace stele::pki {
 namespace {
@@ -35,9 +36,7 @@ Descriptor LockParent(const std::string& stem) {
 absl::Status WriteInTurn(const std::string& stem, const KeyPair& pair) {
   // An unchanged key may be the user's symbolic link, which cannot be written.
   if (ReadPrivateFile(stem + ".key").value_or("") != pair.key) {
-    if (absl::Status status = WritePrivateFile(stem + ".key", pair.key); !status.ok()) {
-      return status;
-    }
+    STELE_TRY(WritePrivateFile(stem + ".key", pair.key));
   }
   return WritePrivateFile(stem + ".crt", pair.certificate);
 }
@@ -53,9 +52,7 @@ class PairSwap {
   }
 
   absl::Status Switch(const KeyPair& pair) const {
-    if (absl::Status status = WriteInTurn(directory_ + "/new/pair", pair); !status.ok()) {
-      return status;
-    }
+    STELE_TRY(WriteInTurn(directory_ + "/new/pair", pair));
     for (const char* suffix : kPairSuffixes) {
       if (!PointAt(TargetOf(suffix), stem_ + suffix)) return FileError(stem_ + suffix);
     }

@@ -14,13 +14,14 @@
 #include "src/base/file_replacement.h"
 #include "src/base/pki/certificate.h"
 #include "src/base/prefix.h"
+#include "src/base/status_macros.h"
 
 namespace stele::pki {
 namespace {
 
 absl::Status MakePrivateDirectory(const std::string& path) {
   if (access(path.c_str(), F_OK) == 0 || ParentOf(path) == path) return absl::OkStatus();
-  if (absl::Status above = MakePrivateDirectory(ParentOf(path)); !above.ok()) return above;
+  STELE_TRY(MakePrivateDirectory(ParentOf(path)));
   const bool exists = mkdir(path.c_str(), S_IRWXU) == 0 || errno == EEXIST;
   return exists && SyncParent(path) ? absl::OkStatus() : FileError(path);
 }
@@ -77,7 +78,7 @@ absl::Status WritePrivateFile(const std::string& path, const std::string& conten
     return absl::FailedPreconditionError(path + ": is not a regular file");
   }
   if (const auto old = ReadPrivateFile(path); old.ok() && *old == content) return absl::OkStatus();
-  if (absl::Status made = MakePrivateDirectory(ParentOf(path)); !made.ok()) return made;
+  STELE_TRY(MakePrivateDirectory(ParentOf(path)));
   return ReplaceWholeFile(path, content, OptionsToReplace(path)) ? absl::OkStatus()
                                                                  : FileError(path);
 }
@@ -87,7 +88,7 @@ absl::StatusOr<std::string> SigningRequestOfKeyFile(const std::string& path) {
   if (absl::IsNotFound(key.status())) {
     key = NewKey();
     if (!key.ok()) return key;
-    if (absl::Status written = WritePrivateFile(path, *key); !written.ok()) return written;
+    STELE_TRY(WritePrivateFile(path, *key));
   }
   if (!key.ok()) return key;
   absl::StatusOr<std::string> request = MakeSigningRequest(*key);

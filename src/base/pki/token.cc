@@ -8,6 +8,7 @@
 #include "src/base/pki/certificate.h"
 #include "src/base/pki/setting_names.h"
 #include "src/base/prefix.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/text_file.h"
 
 namespace stele::pki {
@@ -40,9 +41,8 @@ absl::StatusOr<Token> ParseToken(const std::string& text) {
 }
 
 absl::StatusOr<Token> ReadTokenFile(const std::string& path) {
-  const absl::StatusOr<std::string> text = text::ReadTextFile(path);
-  if (!text.ok()) return text.status();
-  absl::StatusOr<Token> token = ParseToken(*text);
+  STELE_TRY_ASSIGN(const std::string text, text::ReadTextFile(path));
+  absl::StatusOr<Token> token = ParseToken(text);
   return token.ok() ? token : server::Prefix(path + ": ", token.status());
 }
 

@@ -9,14 +9,14 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "src/base/curl/client.h"
+#include "src/base/status_macros.h"
 
 namespace stele {
 
 absl::StatusOr<HttpResponse> Perform(const HttpCall& call) {
   constexpr size_t kMaxBody = 64 << 20;
-  const auto created = curl::Client::Create();
-  if (!created.ok()) return created.status();
-  curl::Client& client = **created;
+  STELE_TRY_ASSIGN(const auto created, curl::Client::Create());
+  curl::Client& client = *created;
   curl::Request request = {.url = call.url, .stall = call.silence};
   client.Set(CURLOPT_PROXY, "");
   client.Set(CURLOPT_CONNECT_ONLY, call.connect_only ? 1L : 0L);

@@ -11,6 +11,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/json_fields.h"
 
 namespace stele {
@@ -173,17 +174,15 @@ absl::StatusOr<std::optional<ServiceRecord>> DecodeServiceRecord(const std::stri
   if (path.empty() || NameOfPath(path).size() + 1 + domain.size() > kMaxDnsName) {
     return absl::InvalidArgumentError("the key must give a name of at most 253 characters");
   }
-  const absl::StatusOr<SkyDnsValue> fields = ParseSkyDnsValue(value);
-  if (!fields.ok()) return fields.status();
-  if (fields->mail || (fields->host.empty() && !fields->text.empty())) return std::nullopt;
-  const absl::StatusOr<std::string> host = CanonicalHost(fields->host);
-  if (!host.ok()) return host.status();
-  ServiceRecord record = {std::move(path), *host, fields->port};
-  if (fields->priority != 0) record.priority = fields->priority;
-  if (fields->weight != 0) record.weight = fields->weight;
-  if (fields->ttl != 0) record.ttl = std::min<int64_t>(fields->ttl, INT32_MAX);
-  const std::string of_tags = TakeTags(fields->tags.value_or(Json()), record);
-  const std::string of_meta = TakeMeta(fields->meta.value_or(Json()), record);
+  STELE_TRY_ASSIGN(const SkyDnsValue fields, ParseSkyDnsValue(value));
+  if (fields.mail || (fields.host.empty() && !fields.text.empty())) return std::nullopt;
+  STELE_TRY_ASSIGN(const std::string host, CanonicalHost(fields.host));
+  ServiceRecord record = {std::move(path), host, fields.port};
+  if (fields.priority != 0) record.priority = fields.priority;
+  if (fields.weight != 0) record.weight = fields.weight;
+  if (fields.ttl != 0) record.ttl = std::min<int64_t>(fields.ttl, INT32_MAX);
+  const std::string of_tags = TakeTags(fields.tags.value_or(Json()), record);
+  const std::string of_meta = TakeMeta(fields.meta.value_or(Json()), record);
   if (flaw != nullptr) *flaw = of_tags.empty() ? of_meta : of_tags;
   return record;
 }

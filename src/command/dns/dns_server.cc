@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "src/base/status_macros.h"
 #include "src/command/dns/dns_answer.h"
 #include "src/command/dns/dns_forwarder.h"
 #include "src/command/dns/dns_socket.h"
@@ -40,9 +41,8 @@ absl::StatusOr<std::vector<SocketAddress>> ParseUpstreams(const Strings& texts,
   const std::vector<Interface> interfaces = ReadInterfaces();
   std::vector<SocketAddress> upstreams;
   for (const std::string& text : texts) {
-    const absl::StatusOr<SocketAddress> upstream = ParseServerAddress(text);
-    if (!upstream.ok()) return upstream.status();
-    if (!ArrivesAt(interfaces, *upstream, own)) upstreams.push_back(*upstream);
+    STELE_TRY_ASSIGN(const SocketAddress upstream, ParseServerAddress(text));
+    if (!ArrivesAt(interfaces, upstream, own)) upstreams.push_back(upstream);
   }
   return upstreams;
 }
@@ -250,11 +250,9 @@ class PollingServer final : public DnsServer {
 
 absl::StatusOr<std::unique_ptr<DnsServer>> DnsServer::Start(const Catalog& catalog,
                                                             const DnsOptions& options) {
-  const absl::StatusOr<dns::SocketAddress> address = dns::ParseServerAddress(options.listen);
-  if (!address.ok()) return address.status();
-  absl::StatusOr<dns::Listeners> listeners = dns::Listen(*address);
-  if (!listeners.ok()) return listeners.status();
-  return Start(catalog, options, *std::move(listeners));
+  STELE_TRY_ASSIGN(const dns::SocketAddress address, dns::ParseServerAddress(options.listen));
+  STELE_TRY_ASSIGN(dns::Listeners listeners, dns::Listen(address));
+  return Start(catalog, options, std::move(listeners));
 }
 
 absl::StatusOr<std::unique_ptr<DnsServer>> DnsServer::Start(const Catalog& catalog,
@@ -263,10 +261,9 @@ absl::StatusOr<std::unique_ptr<DnsServer>> DnsServer::Start(const Catalog& catal
   if (const absl::Status valid = ValidateDnsName(catalog.domain()); !valid.ok()) {
     return absl::InvalidArgumentError(absl::StrCat("domain ", valid.message()));
   }
-  auto upstreams = dns::ParseUpstreams(options.upstreams, listeners.address);
-  if (!upstreams.ok()) return upstreams.status();
+  STELE_TRY_ASSIGN(auto upstreams, dns::ParseUpstreams(options.upstreams, listeners.address));
   dns::Forwarder forwarder;
-  forwarder.SetUpstreams(*std::move(upstreams));
+  forwarder.SetUpstreams(std::move(upstreams));
   Descriptor stop(eventfd(0, EFD_CLOEXEC));
   if (stop.get() < 0) return absl::ResourceExhaustedError("too many open files; raise the limit");
   return std::make_unique<dns::PollingServer>(catalog, options, std::move(listeners),

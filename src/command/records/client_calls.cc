@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/client/client.h"
 #include "src/client/txn_builder.h"
 #include "src/client/watcher.h"
@@ -93,15 +94,14 @@ class RangeFollower final : public Follower {
   // connection: a store that was restored from a backup has a lower revision, and a resumed watch
   // would silently miss its changes.
   absl::Status ReadAndWatch() {
-    absl::StatusOr<Changes> snapshot = ReadRange(client_, range_);
-    if (!snapshot.ok()) return snapshot.status();
+    STELE_TRY_ASSIGN(Changes snapshot, ReadRange(client_, range_));
     {
       const std::lock_guard lock(mutex_);
       if (stopped_) return absl::OkStatus();
       watcher_ = std::make_unique<client::Watcher>(client_,
-                                                   client::WatchOf(range_, snapshot->revision + 1));
+                                                   client::WatchOf(range_, snapshot.revision + 1));
     }
-    on_changes_(*std::move(snapshot));
+    on_changes_(std::move(snapshot));
     while (true) {
       const auto response = watcher_->Next(absl::Now() + absl::Seconds(3));
       if (watcher_->reopened_count() > 0 || watcher_->cancelled()) return absl::OkStatus();
@@ -131,9 +131,8 @@ absl::StatusOr<Changes> ReadSnapshot(client::Client& client, const std::string& 
 }
 
 absl::StatusOr<Entry> ReadEntry(client::Client& client, const std::string& key) {
-  const auto response = client.Get(client::KeyRange::One(key));
-  if (!response.ok()) return response.status();
-  return response->kvs().empty() ? Entry{key, std::nullopt} : EntryOf(response->kvs(0));
+  STELE_TRY_ASSIGN(const auto response, client.Get(client::KeyRange::One(key)));
+  return response.kvs().empty() ? Entry{key, std::nullopt} : EntryOf(response.kvs(0));
 }
 
 absl::StatusOr<Outcome> CommitTransaction(client::Client& client, const Transaction& transaction) {
@@ -146,9 +145,8 @@ absl::StatusOr<Outcome> CommitTransaction(client::Client& client, const Transact
       builder.Then(client::DeleteOf(client::KeyRange::One(write.key)));
     }
   }
-  const auto response = builder.Commit(client);
-  if (!response.ok()) return response.status();
-  return Outcome{response->succeeded(), response->header().revision()};
+  STELE_TRY_ASSIGN(const auto response, builder.Commit(client));
+  return Outcome{response.succeeded(), response.header().revision()};
 }
 
 std::unique_ptr<Follower> FollowPrefix(client::Client& client, const std::string& prefix,

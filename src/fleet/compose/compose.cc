@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "src/base/status_macros.h"
 #include "src/fleet/compose/build_keys.h"
 #include "src/fleet/compose/build_order.h"
 #include "src/fleet/compose/dependency_keys.h"
@@ -180,7 +181,7 @@ ComposeFile ReadProject(const ComposeOptions& options, bool name_only, Report& r
 absl::StatusOr<ComposeFile> ReadCompose(const ComposeOptions& options) {
   compose::Report report;
   ComposeFile file = compose::ReadProject(options, /*name_only=*/false, report);
-  if (absl::Status status = report.status(); !status.ok()) return status;
+  STELE_TRY(report.status());
   file.warnings = report.warnings();
   return file;
 }
@@ -197,7 +198,7 @@ absl::StatusOr<std::string> ReadProjectName(const ComposeOptions& options) {
   if (!options.project.empty()) return compose::ProjectNameOf(options.project, ".");
   compose::Report report;
   const ComposeFile file = compose::ReadProject(options, /*name_only=*/true, report);
-  if (absl::Status status = report.status(); !status.ok()) return status;
+  STELE_TRY(report.status());
   return file.project;
 }
 

@@ -9,6 +9,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "src/base/status_macros.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/validation.h"
 
@@ -131,7 +132,7 @@ absl::StatusOr<FileSet> ReadFilesAt(const fs::path& path, const Strings& skipped
   };
   std::error_code error;
   if (!fs::exists(path, error) && !error) return set;
-  if (absl::Status added = add(path, ""); !added.ok()) return added;
+  STELE_TRY(add(path, ""));
   if (set.directories.empty()) return set;
   size_t entries = 0;
   for (fs::recursive_directory_iterator next(path, fs::directory_options::follow_directory_symlink,
@@ -142,8 +143,7 @@ absl::StatusOr<FileSet> ReadFilesAt(const fs::path& path, const Strings& skipped
           path, absl::StrCat("has more than the 300 files that are sent with a job; ", kOtherWays));
     }
     if (IsAmong(next->path(), skipped)) next.disable_recursion_pending();
-    absl::Status added = add(next->path(), next->path().lexically_relative(path));
-    if (!added.ok()) return added;
+    STELE_TRY(add(next->path(), next->path().lexically_relative(path)));
   }
   if (error) return problem(path, "cannot be read: " + error.message());
   std::ranges::sort(set.files, {}, &File::path);

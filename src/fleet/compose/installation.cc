@@ -7,6 +7,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "src/base/status_macros.h"
 #include "src/fleet/compose/data_review.h"
 #include "src/fleet/compose/file_keys.h"
 #include "src/fleet/compose/name_review.h"
@@ -59,8 +60,8 @@ class Installer {
     if (!prunes_ && !result_.needs_prune.empty()) {
       return absl::FailedPreconditionError(result_.needs_prune);
     }
-    if (absl::Status status = SharePorts(); !status.ok()) return status;
-    if (absl::Status status = CheckDomains(); !status.ok()) return status;
+    STELE_TRY(SharePorts());
+    STELE_TRY(CheckDomains());
     WarnOfMissingNetwork();
     for (const std::string& warning : AmbiguousNames(state_, result_.jobs)) Warn(warning);
     return std::move(result_);
@@ -432,9 +433,8 @@ absl::Status SealFiles(JobRequest& job, const std::optional<SecretKey>& key) {
       }
       std::string bytes;
       absl::Base64Unescape(file.data, &bytes);
-      const absl::StatusOr<std::string> sealed = key->Encrypt(bytes, job.name);
-      if (!sealed.ok()) return sealed.status();
-      file.data = absl::Base64Escape(*sealed);
+      STELE_TRY_ASSIGN(const std::string sealed, key->Encrypt(bytes, job.name));
+      file.data = absl::Base64Escape(sealed);
       file.key_id = key->id();
     }
   }

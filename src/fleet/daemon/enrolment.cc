@@ -15,6 +15,7 @@
 #include "src/base/pki/key_pair.h"
 #include "src/base/pki/private_file.h"
 #include "src/base/prefix.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/time_text.h"
 #include "src/command/interrupt.h"
 #include "src/command/join_calls.h"
@@ -34,24 +35,20 @@ pki::ClientFiles FilesOf(const AgentSettings& settings) {
 // The key is on the disk before the token is tied to it.
 absl::Status EnrolKey(const Strings& members, const pki::Token& token, const std::string& host,
                       const pki::ClientFiles& files, const std::string& stem) {
-  const absl::StatusOr<std::string> signing_request = pki::SigningRequestOfKeyFile(stem + ".key");
-  if (!signing_request.ok()) return signing_request.status();
-  const absl::StatusOr<pki::KeyPair> pair = pki::ReadKeyPair(stem);
-  if (!pair.ok()) return pair.status();
+  STELE_TRY_ASSIGN(const std::string signing_request, pki::SigningRequestOfKeyFile(stem + ".key"));
+  STELE_TRY_ASSIGN(const pki::KeyPair pair, pki::ReadKeyPair(stem));
   stelepb::JoinRequest request;
-  request.set_certificate(pair->certificate);
+  request.set_certificate(pair.certificate);
   request.set_kind(stelepb::JoinRequest::ENROL_AGENT);
-  request.set_signing_request(*signing_request);
+  request.set_signing_request(signing_request);
   request.set_name(host);
-  const auto response = pki::Enrol(client::AskJoinPort, members, token, request, files.directory);
-  if (!response.ok()) return response.status();
-  absl::Status status =
-      pki::WritePrivateFile(files.ca(), response->authorities().current().client_certificate());
-  if (!status.ok()) return status;
-  const auto renewal =
-      pki::RenewClient(client::AskJoinPort, members, files, {.registered_key = pair->key});
-  if (!renewal.ok()) return renewal.status();
-  LogInfo("joined as the user " + renewal->certificate.name);
+  STELE_TRY_ASSIGN(const auto response,
+                   pki::Enrol(client::AskJoinPort, members, token, request, files.directory));
+  STELE_TRY(
+      pki::WritePrivateFile(files.ca(), response.authorities().current().client_certificate()));
+  STELE_TRY_ASSIGN(const auto renewal, pki::RenewClient(client::AskJoinPort, members, files,
+                                                        {.registered_key = pair.key}));
+  LogInfo("joined as the user " + renewal.certificate.name);
   return pki::WritePrivateFile(UsedTokenPath(files), pki::DigestOf(token.Text()));
 }
 
@@ -127,8 +124,7 @@ absl::Status JoinFleet(const AgentFlags& flags, const AgentSettings& settings,
     if (!status.ok()) return server::Prefix("--join: ", status);
   }
   const pki::ClientFiles files = FilesOf(settings);
-  absl::Status status = EnrolIfNeeded(flags, settings.agent.host.name, files);
-  if (!status.ok()) return status;
+  STELE_TRY(EnrolIfNeeded(flags, settings.agent.host.name, files));
   global.cacert = files.ca();
   global.cert = files.certificate();
   global.key = files.key();

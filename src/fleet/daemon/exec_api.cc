@@ -4,6 +4,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/command/system/log.h"
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/log_ticket.h"
@@ -23,11 +24,10 @@ void Answer(httplib::Response& response, int code, const std::string& text) {
 }
 
 absl::Status ExecApi::SpendTicket(const std::string& key, const std::string& body) {
-  const absl::StatusOr<Entry> ticket = ReadEntry(client_, key);
-  if (!ticket.ok()) return ticket.status();
-  if (ticket->value != Sha256Hex(body)) return absl::NotFoundError("");
+  STELE_TRY_ASSIGN(const Entry ticket, ReadEntry(client_, key));
+  if (ticket.value != Sha256Hex(body)) return absl::NotFoundError("");
   const absl::StatusOr<Outcome> spent = CommitTransaction(
-      client_, {{{key, Guard::Field::kModRevision, ticket->mod_revision}}, {{key, std::nullopt}}});
+      client_, {{{key, Guard::Field::kModRevision, ticket.mod_revision}}, {{key, std::nullopt}}});
   return spent.ok() && !spent->succeeded ? absl::NotFoundError("") : spent.status();
 }
 

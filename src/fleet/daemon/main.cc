@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/base/version.h"
 #include "src/client/boot_time.h"
 #include "src/command/interrupt.h"
@@ -122,14 +123,13 @@ void WaitForRules(const network::Keeper& keeper) {
 absl::Status Serve(const AgentFlags& flags, AgentSettings settings, client::Client& client,
                    const cli::GlobalFlags& global, const reboot::ConnectMember& connect) {
   const Host& host = settings.agent.host;
-  auto machine = LocalMachine::Open(settings.state_directory, host.name);
-  if (!machine.ok()) return machine.status();
-  settings.state_directory = (*machine)->fence_directory().parent_path();
+  STELE_TRY_ASSIGN(auto machine, LocalMachine::Open(settings.state_directory, host.name));
+  settings.state_directory = machine->fence_directory().parent_path();
   if (auto noted = RecordHostIdentity(settings.state_directory, host); !noted.ok()) return noted;
   ContainerDefaults defaults = {.host = host.name,
                                 .network = {.host_address = host.address},
                                 .cgroup_parent = flags.cgroup_parent,
-                                .fence_directory = (*machine)->fence_directory(),
+                                .fence_directory = machine->fence_directory(),
                                 .state_directory = settings.state_directory,
                                 .settings = flags.containers};
   Catalog catalog(settings.agent.domain);
@@ -157,7 +157,7 @@ absl::Status Serve(const AgentFlags& flags, AgentSettings settings, client::Clie
                                    .info = LogInfo,
                                    .warn = LogWarning};
   HttpApi api(context, catalog, images);
-  if (absl::Status listening = StartHttp(flags, settings, api); !listening.ok()) return listening;
+  STELE_TRY(StartHttp(flags, settings, api));
 
   LogInfo(absl::StrCat("stele-agent ", ReleaseVersion(), " on ", host.name, " (", host.address,
                        "), with the engine at ", settings.engine_socket));
@@ -172,7 +172,7 @@ absl::Status Serve(const AgentFlags& flags, AgentSettings settings, client::Clie
                               [&](const Changes& news) { mirror.OnNetwork(news); });
 
   ThreadedEngine engine(docker, loop, host.address, [&agent] { agent->OnEngineEvent(); });
-  agent.emplace(settings.agent, store, engine, **machine);
+  agent.emplace(settings.agent, store, engine, *machine);
   const std::unique_ptr<network::Keeper> keeper =
       StartNetwork(settings, defaults, client, catalog, docker.api(), loop, *agent);
   const std::jthread removal = RemoveNetworkIfOff(settings, docker.api());
@@ -198,7 +198,7 @@ absl::Status Serve(const AgentFlags& flags, AgentSettings settings, client::Clie
   }
   std::thread([&] { KeepImagesTidy(context, images, flags.containers.keep_images); }).detach();
   std::thread([&] { KeepSurveyingHost(context, images.blobs()); }).detach();
-  std::thread(KeepFilesSynced, std::vector{mirror.file(), (*machine)->assignments_file()}).detach();
+  std::thread(KeepFilesSynced, std::vector{mirror.file(), machine->assignments_file()}).detach();
   if (keeper) std::thread([&orderer] { orderer.Run(); }).detach();
   loop.Run([&] {
     services.Step();

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/command/system/files.h"
 #include "src/command/system/log.h"
 #include "src/fleet/discovery/dns_standby.h"
@@ -24,11 +25,11 @@ std::string ResolverDirectory(const std::string& state_directory) {
 
 absl::StatusOr<dns::Listeners> OpenDnsSockets(const ListenAddress& listen,
                                               const std::string& directory) {
-  const auto address = dns::ParseServerAddress(HostAndPort(listen.address, listen.port));
-  if (!address.ok()) return address.status();
-  std::optional<dns::Listeners> inherited = dns::TakeFromStandby(directory, address->ToString());
+  STELE_TRY_ASSIGN(const auto address,
+                   dns::ParseServerAddress(HostAndPort(listen.address, listen.port)));
+  std::optional<dns::Listeners> inherited = dns::TakeFromStandby(directory, address.ToString());
   if (inherited) return *std::move(inherited);
-  return dns::Listen(*address);
+  return dns::Listen(address);
 }
 
 // Containers outlive a change of the host's address. Their files are mounted, so each is rewritten

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/command/system/files.h"
 #include "src/fleet/engine/container_options.h"
 #include "src/fleet/engine/default_bridge.h"
@@ -52,11 +53,10 @@ std::string DockerEngine::PathOf(const std::string& instance) const {
 absl::StatusOr<std::vector<Container>> DockerEngine::List() const { return ListWith({}); }
 
 absl::StatusOr<std::vector<Container>> DockerEngine::ListWith(const Strings& labels) const {
-  const absl::StatusOr<Json> entries =
-      ListAndAdopt(api_, defaults_.state_directory, defaults_.host, labels);
-  if (!entries.ok()) return entries.status();
+  STELE_TRY_ASSIGN(const Json entries,
+                   ListAndAdopt(api_, defaults_.state_directory, defaults_.host, labels));
   std::vector<Container> containers;
-  for (const Json& entry : *entries) {
+  for (const Json& entry : entries) {
     std::optional<Container> container = ContainerOf(entry);
     if (!container) continue;
     if (container->state == Container::State::kExited) {
@@ -108,10 +108,9 @@ absl::Status DockerEngine::PrepareVolumes(const Assignment& assignment) const {
 
 // Only podman's own API shows an image's HEALTHCHECK, and its /info can take many seconds.
 absl::StatusOr<Preparation> DockerEngine::Survey(const Assignment& assignment) const {
-  const absl::StatusOr<Json> image = images_.Inspect(assignment);
-  if (!image.ok()) return image.status();
+  STELE_TRY_ASSIGN(const Json image, images_.Inspect(assignment));
   Preparation prepared;
-  if (image->is_object()) prepared.image = *image;
+  if (image.is_object()) prepared.image = image;
   absl::StatusOr<Json> about =
       api_.Call({.url = "/libpod/images/" + ImageNameOf(assignment) + "/json"});
   if (about.ok() && about->contains("Healthcheck") && prepared.image["Config"].is_object()) {
@@ -124,11 +123,10 @@ absl::StatusOr<Preparation> DockerEngine::Survey(const Assignment& assignment) c
 }
 
 absl::Status DockerEngine::Create(const Assignment& assignment, const StringMap& paths) const {
-  absl::StatusOr<Preparation> prepared = Survey(assignment);
-  if (!prepared.ok()) return prepared.status();
-  prepared->paths = paths;
-  if (absl::Status volumes = PrepareVolumes(assignment); !volumes.ok()) return volumes;
-  const Json body = CreateBody(WithTemplatesFilled(assignment), defaults_, *prepared);
+  STELE_TRY_ASSIGN(Preparation prepared, Survey(assignment));
+  prepared.paths = paths;
+  STELE_TRY(PrepareVolumes(assignment));
+  const Json body = CreateBody(WithTemplatesFilled(assignment), defaults_, prepared);
   return api_
       .Call({.method = "POST",
              .url = "/containers/create?name=" + UrlEscaped(NameOf(assignment.id)),
@@ -160,13 +158,13 @@ absl::Status DockerEngine::SaveMark(const SavedMark& mark) const {
 
 absl::StatusOr<Container> DockerEngine::Run(const Assignment& assignment) const {
   ForgetChecks(assignment.id);
-  if (absl::Status whole = CheckFilledVolumes(assignment); !whole.ok()) return whole;
-  if (absl::Status alone = CheckNoOtherWriter(api_, assignment); !alone.ok()) return alone;
+  STELE_TRY(CheckFilledVolumes(assignment));
+  STELE_TRY(CheckNoOtherWriter(api_, assignment));
   // Also for a container that exists, because a reboot takes its secrets away.
   const absl::StatusOr<StringMap> paths = files_.Prepare(assignment);
   if (!paths.ok()) return Explained(paths.status(), "cannot prepare its files");
   const HttpCall start = {.method = "POST", .url = PathOf(assignment.id) + "/start"};
-  if (absl::Status own = volumes_.Claim(assignment); !own.ok()) return own;
+  STELE_TRY(volumes_.Claim(assignment));
   absl::Status started = api_.Call(start).status();
   if (absl::IsNotFound(started)) {
     const absl::Status created = Create(assignment, *paths);
@@ -260,9 +258,8 @@ absl::Status DockerEngine::CheckListens(const std::string& instance) const {
   int64_t process = processes_.contains(instance) ? processes_[instance] : 0;
   lock.unlock();
   if (process == 0) {
-    const absl::StatusOr<Json> details = api_.Call({.url = PathOf(instance) + "/json"});
-    if (!details.ok()) return details.status();
-    process = NumberAt(*details, "/State/Pid");
+    STELE_TRY_ASSIGN(const Json details, api_.Call({.url = PathOf(instance) + "/json"}));
+    process = NumberAt(details, "/State/Pid");
   }
   const std::string file = absl::StrCat("/proc/", process, "/net/tcp");
   const std::string table = ContentOf(file) + ContentOf(file + "6");
@@ -275,12 +272,12 @@ absl::Status DockerEngine::CheckListens(const std::string& instance) const {
 
 absl::Status DockerEngine::Exec(const std::string& instance, const Strings& command,
                                 absl::Duration timeout) const {
-  if (absl::Status idle = CheckNoOverdueCommand(instance); !idle.ok()) return idle;
+  STELE_TRY(CheckNoOverdueCommand(instance));
   const Json request = {{"Cmd", command}, {"AttachStdout", true}, {"AttachStderr", true}};
-  const absl::StatusOr<Json> created =
-      api_.Call({.method = "POST", .url = PathOf(instance) + "/exec", .json = JsonText(request)});
-  if (!created.ok()) return created.status();
-  const std::string path = "/exec/" + UrlEscaped(TextAt(*created, "/Id"));
+  STELE_TRY_ASSIGN(
+      const Json created,
+      api_.Call({.method = "POST", .url = PathOf(instance) + "/exec", .json = JsonText(request)}));
+  const std::string path = "/exec/" + UrlEscaped(TextAt(created, "/Id"));
   OutputFrames frames;
   std::string output;
   const auto keep_start = [&](std::string_view data) {
@@ -294,24 +291,23 @@ absl::Status DockerEngine::Exec(const std::string& instance, const Strings& comm
                                 .timeout = timeout,
                                 .on_data = keep_start})
                          .status();
-  const absl::StatusOr<Json> result = api_.Call({.url = path + "/json"});
-  if (!result.ok()) return result.status();
-  if (absl::IsUnavailable(ran) || MemberAt(*result, "/Running") == true) {
+  STELE_TRY_ASSIGN(const Json result, api_.Call({.url = path + "/json"}));
+  if (absl::IsUnavailable(ran) || MemberAt(result, "/Running") == true) {
     const std::scoped_lock lock(mutex_);
     overdue_commands_[instance] = path;
     return absl::DeadlineExceededError("no result within " + absl::FormatDuration(timeout));
   }
-  const int64_t code = NumberAt(*result, "/ExitCode");
+  const int64_t code = NumberAt(result, "/ExitCode");
   if (!ran.ok() || code == 0) return ran;
   absl::StripAsciiWhitespace(&output);
   return absl::UnknownError(absl::StrCat("exit code ", code, output.empty() ? "" : ": ", output));
 }
 
 absl::Status DockerEngine::CheckOwner(const std::string& instance, const std::string& job) const {
-  const absl::StatusOr<std::vector<Container>> listed =
-      ListWith({absl::StrCat(kInstanceLabel, "=", instance), absl::StrCat(kJobLabel, "=", job)});
-  if (!listed.ok()) return listed.status();
-  return listed->empty() ? absl::NotFoundError("it has no container yet") : absl::OkStatus();
+  STELE_TRY_ASSIGN(
+      const std::vector<Container> listed,
+      ListWith({absl::StrCat(kInstanceLabel, "=", instance), absl::StrCat(kJobLabel, "=", job)}));
+  return listed.empty() ? absl::NotFoundError("it has no container yet") : absl::OkStatus();
 }
 
 absl::Status DockerEngine::Logs(const std::string& instance, int64_t tail, bool follow,

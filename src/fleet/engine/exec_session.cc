@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 
 namespace stele::fleet {
 namespace {
@@ -27,12 +28,13 @@ absl::StatusOr<std::shared_ptr<ExecSession>> ExecSession::Start(const DockerEngi
   const Json body = {{"Cmd", request.command},      {"User", request.user},
                      {"Tty", request.has_terminal}, {"AttachStdin", request.has_input},
                      {"AttachStdout", true},        {"AttachStderr", true}};
-  const absl::StatusOr<Json> created = docker.api().Call(
-      {.method = "POST", .url = docker.PathOf(request.instance) + "/exec", .json = JsonText(body)});
-  if (!created.ok()) return created.status();
+  STELE_TRY_ASSIGN(const Json created,
+                   docker.api().Call({.method = "POST",
+                                      .url = docker.PathOf(request.instance) + "/exec",
+                                      .json = JsonText(body)}));
   auto session = std::make_shared<ExecSession>(
-      docker.api(), "/exec/" + UrlEscaped(TextAt(*created, "/Id")), request.has_terminal);
-  if (absl::Status connected = session->Connect(); !connected.ok()) return connected;
+      docker.api(), "/exec/" + UrlEscaped(TextAt(created, "/Id")), request.has_terminal);
+  STELE_TRY(session->Connect());
   return session;
 }
 

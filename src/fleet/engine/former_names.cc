@@ -1,6 +1,7 @@
 #include "src/fleet/engine/former_names.h"
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/command/system/files.h"
 
 namespace stele::fleet {
@@ -51,7 +52,7 @@ absl::StatusOr<Json> ListAndAdopt(const DockerApi& api, const std::filesystem::p
   }
   if (!was_renamed) return all;
   for (const Json& entry : *all) {
-    if (absl::Status adopted = Adopt(api, entry, host); !adopted.ok()) return adopted;
+    STELE_TRY(Adopt(api, entry, host));
   }
   return all;
 }

@@ -9,6 +9,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/fleet/engine/file_tree.h"
 #include "src/fleet/engine/seeding.h"
 #include "src/fleet/model/data.h"
@@ -53,9 +54,8 @@ absl::StatusOr<std::string> InstanceFiles::ContentOf(const File& file,
   if (secret_key_file_.empty()) {
     return absl::FailedPreconditionError("the agent lacks --secret-key");
   }
-  const absl::StatusOr<SecretKey> key = SecretKey::Read(secret_key_file_);
-  if (!key.ok()) return key.status();
-  return key->Decrypt(bytes, assignment.job);
+  STELE_TRY_ASSIGN(const SecretKey key, SecretKey::Read(secret_key_file_));
+  return key.Decrypt(bytes, assignment.job);
 }
 
 // The set appears whole or not at all, and is then never written again.
@@ -85,15 +85,13 @@ absl::Status InstanceFiles::WriteSet(const FileSet& set, const Assignment& assig
 absl::Status InstanceFiles::Seed(const FileSet* set, const Assignment& assignment,
                                  const std::string& name) const {
   const std::scoped_lock lock(mutex_);
-  const absl::StatusOr<FileTree> tree = FileTree::Open(state_ / "data");
-  if (!tree.ok()) return tree.status();
+  STELE_TRY_ASSIGN(const FileTree tree, FileTree::Open(state_ / "data"));
   FileSet plain = set == nullptr ? FileSet() : *set;
   for (File& file : plain.files) {
-    absl::StatusOr<std::string> content = ContentOf(file, assignment);
-    if (!content.ok()) return content.status();
-    file.data = *std::move(content);
+    STELE_TRY_ASSIGN(std::string content, ContentOf(file, assignment));
+    file.data = std::move(content);
   }
-  return SeedVolume(*tree, name, plain);
+  return SeedVolume(tree, name, plain);
 }
 
 absl::StatusOr<StringMap> InstanceFiles::Prepare(const Assignment& assignment) const {
@@ -101,19 +99,15 @@ absl::StatusOr<StringMap> InstanceFiles::Prepare(const Assignment& assignment) c
   StringMap paths;
   for (const Mount& mount : spec.mounts) {
     if (mount.type != Mount::Type::kBind || mount.volume.empty()) continue;
-    absl::Status seeded = Seed(FilesAt(spec, mount.target), assignment, mount.volume);
-    if (!seeded.ok()) return seeded;
+    STELE_TRY(Seed(FilesAt(spec, mount.target), assignment, mount.volume));
     paths[mount.target] = state_ / "data" / mount.volume;
   }
   for (size_t i = 0; i < spec.files.size(); ++i) {
     const FileSet& set = spec.files[i];
     if (paths.contains(set.target)) continue;
-    const absl::StatusOr<fs::path> top = HasSecret(set) ? MemoryDirectory() : state_ / "files";
-    if (!top.ok()) return top.status();
-    paths[set.target] = *top / assignment.id / absl::StrCat(i);
-    if (absl::Status written = WriteSet(set, assignment, paths[set.target]); !written.ok()) {
-      return written;
-    }
+    STELE_TRY_ASSIGN(const fs::path top, HasSecret(set) ? MemoryDirectory() : state_ / "files");
+    paths[set.target] = top / assignment.id / absl::StrCat(i);
+    STELE_TRY(WriteSet(set, assignment, paths[set.target]));
   }
   return paths;
 }

@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "src/base/status_macros.h"
 #include "src/command/system/files.h"
 #include "src/command/system/log.h"
 #include "src/fleet/model/data.h"
@@ -61,10 +62,8 @@ class Seeder {
         continue;
       }
       if (IsAsSent(key)) {
-        absl::Status moved = tree_.Rename(
-            Below(name_, key),
-            absl::StrCat(name_, kRemovedSuffix, "/", ShortHash(key + value), "/", key));
-        if (!moved.ok()) return moved;
+        STELE_TRY(tree_.Rename(Below(name_, key), absl::StrCat(name_, kRemovedSuffix, "/",
+                                                               ShortHash(key + value), "/", key)));
       }
       sent_.erase(key);
       sent_.erase("/f/" + key);
@@ -100,7 +99,7 @@ class Seeder {
     const bool has_new_access = sent_.contains(key) && sent_[key] != AccessText(file) &&
                                 sent_[key] == AccessText(tree_.AccessOf(path));
     if (is_untouched && (!is_same || has_new_access)) {
-      if (absl::Status written = tree_.Write(path, file.data, file); !written.ok()) return written;
+      STELE_TRY(tree_.Write(path, file.data, file));
     }
     if (is_untouched || is_same) {
       sent_[file.path] = Sha256Hex(file.data);

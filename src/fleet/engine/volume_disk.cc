@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/base/descriptor.h"
 #include "src/base/file_replacement.h"
+#include "src/base/status_macros.h"
 #include "src/command/system/files.h"
 #include "src/fleet/engine/file_tree.h"
 #include "src/fleet/engine/seeding.h"
@@ -92,14 +93,13 @@ absl::Status VolumeDisk::WriteLabel(const Volume& record, const fs::path& place)
 }
 
 absl::StatusOr<LocalVolumes> VolumeDisk::List() const {
-  const absl::StatusOr<Json> listed = api_.Call({.url = "/volumes"});
-  if (!listed.ok()) return listed.status();
+  STELE_TRY_ASSIGN(const Json listed, api_.Call({.url = "/volumes"}));
   LocalVolumes volumes;
   for (const std::string& name : files_.StandIns()) {
     volumes[name] = {ReadLabel(name, state_ / "data" / name)};
   }
-  if (!listed->is_object()) return volumes;
-  for (const Json& volume : MemberAt(*listed, "/Volumes")) {
+  if (!listed.is_object()) return volumes;
+  for (const Json& volume : MemberAt(listed, "/Volumes")) {
     const std::string name = TextAt(volume, "/Name");
     if (!ValidateHostName(name).ok()) continue;
     const Json& labels = MemberAt(volume, "/Labels");
@@ -130,15 +130,14 @@ absl::Status VolumeDisk::Claim(const Assignment& assignment) const {
           absl::StrCat("volume ", wanted.name, " belongs to project ", label->project));
     }
     if (label) continue;
-    if (absl::Status written = WriteLabel(wanted, *place); !written.ok()) return written;
+    STELE_TRY(WriteLabel(wanted, *place));
   }
   return absl::OkStatus();
 }
 
 absl::Status VolumeDisk::CheckUnmounted(const std::string& name, bool counts_stopped) const {
-  const absl::StatusOr<Json> containers = api_.Call({.url = "/containers/json?all=1"});
-  if (!containers.ok()) return containers.status();
-  for (const Json& container : *containers) {
+  STELE_TRY_ASSIGN(const Json containers, api_.Call({.url = "/containers/json?all=1"}));
+  for (const Json& container : containers) {
     if (!counts_stopped && IsAmong(TextAt(container, "/State"),
                                    {"exited", "stopped", "dead", "created", "configured"})) {
       continue;
@@ -182,14 +181,14 @@ absl::StatusOr<fs::path> VolumeDisk::Stage(const std::string& name,
   }
   if (!top.ok()) return top;
   if (!ValidateHostName(content).ok()) return absl::InvalidArgumentError("malformed content ID");
-  if (const auto made = FileTree::Open(*top / content); !made.ok()) return made.status();
+  STELE_TRY(FileTree::Open(*top / content).status());
   return *top / content;
 }
 
 absl::Status VolumeDisk::Complete(const fs::path& stage) {
   if (!IsThere(stage / "data")) return absl::DataLossError("the copy was removed meanwhile");
-  const absl::Status synced = SyncFileSystem(stage);
-  return synced.ok() ? WriteDurably(stage / "complete", "") : synced;
+  STELE_TRY(SyncFileSystem(stage));
+  return WriteDurably(stage / "complete", "");
 }
 
 std::vector<fs::path> VolumeDisk::Stages() const {
@@ -214,35 +213,32 @@ absl::Status VolumeDisk::SetAside(const Volume& record, const fs::path& place) c
       .released = true,
       .cause = record.cause,
       .changed_at = record.changed_at};
-  const absl::StatusOr<fs::path> aside = Locate(former.name, true);
-  if (!aside.ok()) return aside.status();
-  const absl::Status labelled = WriteLabel(former, *aside);
-  return labelled.ok() ? RenameDurably(place, *aside) : labelled;
+  STELE_TRY_ASSIGN(const fs::path aside, Locate(former.name, true));
+  STELE_TRY(WriteLabel(former, aside));
+  return RenameDurably(place, aside);
 }
 
 // It can be repeated after a crash at any point. The label comes last, and no container starts
 // before that.
 absl::Status VolumeDisk::Install(const Volume& record) const {
-  const absl::StatusOr<fs::path> stage = Stage(record.name, record.content);
-  if (!stage.ok()) return stage.status();
-  if (!IsThere(*stage / "complete")) {
+  STELE_TRY_ASSIGN(const fs::path stage, Stage(record.name, record.content));
+  if (!IsThere(stage / "complete")) {
     return absl::DataLossError(
         "the transferred data is gone; transfer it again, or choose a copy with `stele fleet "
         "volumes use --yes`");
   }
   absl::Status status = CheckUnmounted(record.name, /*counts_stopped=*/false);
   if (!status.ok()) return status;
-  const absl::StatusOr<fs::path> place = Locate(record.name, true);
-  if (!place.ok()) return place.status();
-  if (place->empty()) return absl::FailedPreconditionError("the volume is not a plain directory");
-  if (IsThere(*stage / "data")) {
-    status = SetAside(record, *place);
-    if (status.ok()) unlink((place->string() + kSentSuffix).c_str());
-    if (status.ok()) status = RenameDurably(*stage / "data", *place);
+  STELE_TRY_ASSIGN(const fs::path place, Locate(record.name, true));
+  if (place.empty()) return absl::FailedPreconditionError("the volume is not a plain directory");
+  if (IsThere(stage / "data")) {
+    status = SetAside(record, place);
+    if (status.ok()) unlink((place.string() + kSentSuffix).c_str());
+    if (status.ok()) status = RenameDurably(stage / "data", place);
   }
   if (!status.ok()) return status;
-  rename((*stage / "data").concat(kSentSuffix).c_str(), (place->string() + kSentSuffix).c_str());
-  return WriteLabel(record, *place);
+  rename((stage / "data").concat(kSentSuffix).c_str(), (place.string() + kSentSuffix).c_str());
+  return WriteLabel(record, place);
 }
 
 }  // namespace stele::fleet

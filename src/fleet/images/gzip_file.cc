@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include "src/base/status_macros.h"
 #include "src/command/system/files.h"
 
 namespace stele::fleet {
@@ -20,8 +21,7 @@ absl::Status ReadUnpacked(const std::filesystem::path& path, const OnBytes& on_b
   gzbuffer(file.get(), kGzipPiece);
   std::string piece(kGzipPiece, '\0');
   for (int size = 0; (size = gzread(file.get(), piece.data(), kGzipPiece)) > 0;) {
-    absl::Status taken = on_bytes({piece.data(), static_cast<size_t>(size)});
-    if (!taken.ok()) return taken;
+    STELE_TRY(on_bytes({piece.data(), static_cast<size_t>(size)}));
   }
   int error = Z_OK;
   const std::string reason = gzerror(file.get(), &error);
@@ -52,8 +52,8 @@ absl::Status ReadPacked(const std::filesystem::path& path, const OnBytes& on_byt
     } while (status.ok() && stream.avail_out == 0);
     return status;
   };
-  const absl::Status status = ReadUnpacked(path, pack);
-  return status.ok() ? pack("") : status;
+  STELE_TRY(ReadUnpacked(path, pack));
+  return pack("");
 }
 
 }  // namespace stele::fleet

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/client/boot_time.h"
 #include "src/command/records/client_calls.h"
 #include "src/fleet/model/keys.h"
@@ -39,13 +40,12 @@ std::optional<CopyOrder> NextCopy(const FleetState& state, const Retries& retrie
 }
 
 absl::Status OrderCopy(const TransferContext& context, const CopyOrder& order) {
-  const absl::StatusOr<Ticket> ticket = WriteTicket(context.client, ImageTicketKey, "");
-  if (!ticket.ok()) return ticket.status();
-  const auto agent = AgentClient::For(order.url, context.connection, ticket->secret);
-  if (!agent.ok()) return agent.status();
-  (*agent)->DetectDeadHost();
-  return (*agent)->RunTransfer([](FrameKind, const std::string&) { return absl::OkStatus(); },
-                               "/v1/images/provide?id=" + order.id);
+  STELE_TRY_ASSIGN(const Ticket ticket, WriteTicket(context.client, ImageTicketKey, ""));
+  STELE_TRY_ASSIGN(const auto agent,
+                   AgentClient::For(order.url, context.connection, ticket.secret));
+  agent->DetectDeadHost();
+  return agent->RunTransfer([](FrameKind, const std::string&) { return absl::OkStatus(); },
+                            "/v1/images/provide?id=" + order.id);
 }
 
 // None unless the agent follows this store. One that is empty or foreign needs no image.

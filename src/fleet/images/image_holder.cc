@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/command/system/files.h"
 #include "src/fleet/engine/registry_auth.h"
 #include "src/fleet/images/gzip_file.h"
@@ -67,9 +68,8 @@ absl::Status ImageHolder::Collect(const std::string& id, const std::string& from
                                   const OnProgress& progress) {
   PeerFetch fetch(access_, &blobs_, id, from);
   absl::Status status = fetch.Get(id, progress);
-  const absl::StatusOr<ImageConfig> config = status.ok() ? blobs_.ConfigOf(id) : status;
-  if (!config.ok()) return config.status();
-  for (const std::string& layer : config->layers) {
+  STELE_TRY_ASSIGN(const ImageConfig config, status.ok() ? blobs_.ConfigOf(id) : status);
+  for (const std::string& layer : config.layers) {
     if (status = fetch.Get(layer, progress); !status.ok()) return status;
   }
   std::set<std::string> known;
@@ -81,14 +81,14 @@ absl::Status ImageHolder::Collect(const std::string& id, const std::string& from
   }
   loads = loads && !engine_.Call({.url = "/images/" + EngineNameOf(id) + "/json"}).ok();
   int64_t new_bytes = 0;
-  for (const std::string& layer : loads ? config->layers : Strings()) {
+  for (const std::string& layer : loads ? config.layers : Strings()) {
     const absl::StatusOr<int64_t> size = blobs_.Verify(layer);
     status = size.ok() ? progress("checking the layers", 0, 0) : size.status();
     if (!status.ok()) return status;
     if (!known.contains(layer)) new_bytes += *size;
   }
-  status = Record(id, *config);
-  return status.ok() && loads ? Load(id, *config, new_bytes, progress) : status;
+  status = Record(id, config);
+  return status.ok() && loads ? Load(id, config, new_bytes, progress) : status;
 }
 
 absl::Status ImageHolder::Load(const std::string& id, const ImageConfig& config, int64_t new_bytes,

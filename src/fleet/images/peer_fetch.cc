@@ -6,6 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "src/base/status_macros.h"
 #include "src/command/records/client_calls.h"
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/keys.h"
@@ -19,10 +20,9 @@ PeerFetch::PeerFetch(PeerAccess access, const BlobStore* blobs, std::string id, 
 
 absl::Status PeerFetch::FindPeers() {
   constexpr size_t kMaxPeers = 8;
-  const absl::StatusOr<Changes> records = ReadSnapshot(*access_.client, kHostsPrefix);
-  if (!records.ok()) return records.status();
+  STELE_TRY_ASSIGN(const Changes records, ReadSnapshot(*access_.client, kHostsPrefix));
   FleetState state;
-  state.Apply(*records);
+  state.Apply(records);
   for (const auto& [name, stored] : state.hosts) {
     if (name != access_.host && stored.host &&
         (name == from_ || IsAmong(id_, stored.host->images))) {
@@ -31,9 +31,8 @@ absl::Status PeerFetch::FindPeers() {
   }
   std::ranges::shuffle(peers_, std::mt19937(std::random_device()()));
   peers_.resize(std::min(peers_.size(), kMaxPeers));
-  absl::StatusOr<Ticket> ticket = WriteTicket(*access_.client, ImageTicketKey, "");
-  if (!ticket.ok()) return ticket.status();
-  ticket_ = *std::move(ticket);
+  STELE_TRY_ASSIGN(Ticket ticket, WriteTicket(*access_.client, ImageTicketKey, ""));
+  ticket_ = std::move(ticket);
   return absl::OkStatus();
 }
 
@@ -62,8 +61,7 @@ absl::Status PeerFetch::Get(const std::string& digest, const OnProgress& progres
 absl::Status PeerFetch::GetFrom(const std::string& url, const std::string& digest,
                                 const OnProgress& progress) const {
   constexpr size_t kWrittenAtOnce = 1 << 20;
-  const auto agent = AgentClient::For(url, *access_.connection, ticket_->secret);
-  if (!agent.ok()) return agent.status();
+  STELE_TRY_ASSIGN(const auto agent, AgentClient::For(url, *access_.connection, ticket_->secret));
   const std::filesystem::path scratch = blobs_.ScratchOf(Sha256Hex(ticket_->secret), digest);
   absl::Status status;
   int64_t total = 0;
@@ -75,7 +73,7 @@ absl::Status PeerFetch::GetFrom(const std::string& url, const std::string& diges
     if (status.ok()) status = progress("fetching " + ShortId(digest), written, total);
     return status.ok();
   };
-  const httplib::Result result = (*agent)->http().Get(
+  const httplib::Result result = agent->http().Get(
       "/v1/images/blob?digest=" + digest,
       [&](const httplib::Response& head) {
         const bool has_it =
@@ -87,7 +85,7 @@ absl::Status PeerFetch::GetFrom(const std::string& url, const std::string& diges
       [&](const char* data, size_t size) {
         return pending.append(data, size).size() < kWrittenAtOnce || flush();
       });
-  if (status.ok() && !result) status = (*agent)->Failure(result.error());
+  if (status.ok() && !result) status = agent->Failure(result.error());
   if (status.ok() && flush()) return blobs_.Commit(scratch, digest);
   unlink(scratch.c_str());
   return status;

@@ -1,5 +1,6 @@
 #include "src/fleet/model/records.h"
 
+#include "src/base/status_macros.h"
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/model/validation.h"
@@ -467,7 +468,7 @@ namespace {
 template <typename Record>
 absl::StatusOr<Record> Validated(absl::StatusOr<Record> record) {
   if (!record.ok()) return record;
-  if (absl::Status valid = Validate(*record); !valid.ok()) return valid;
+  STELE_TRY(Validate(*record));
   return record;
 }
 
@@ -560,9 +561,8 @@ std::string EncodeSchedulerName(const std::string& host) {
 }
 
 absl::StatusOr<std::string> DecodeSchedulerName(std::string_view text) {
-  const absl::StatusOr<SchedulerName> name = DecodeRecord<SchedulerName>(text);
-  if (!name.ok()) return name.status();
-  return name->host;
+  STELE_TRY_ASSIGN(const SchedulerName name, DecodeRecord<SchedulerName>(text));
+  return name.host;
 }
 
 std::string Encode(const HealthCheck& check) { return EncodeRecord(check); }

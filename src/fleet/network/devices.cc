@@ -1,6 +1,7 @@
 #include "src/fleet/network/devices.h"
 
 #include "absl/strings/ascii.h"
+#include "src/base/status_macros.h"
 #include "src/command/system/files.h"
 #include "src/fleet/network/kernel.h"
 #include "src/fleet/network/tool.h"
@@ -18,11 +19,10 @@ absl::Status RouteLoopback(const std::string& device) {
 }  // namespace
 
 absl::Status Devices::Survey() {
-  const auto links = RunTool("iproute2", {"ip", "-json", "-details", "address"});
-  if (!links.ok()) return links.status();
-  const auto routes = RunTool("iproute2", {"ip", "-json", "-4", "route", "show", "table", "all"});
-  if (!routes.ok()) return routes.status();
-  found_ = ParseDevices(*links, *routes);
+  STELE_TRY_ASSIGN(const auto links, RunTool("iproute2", {"ip", "-json", "-details", "address"}));
+  STELE_TRY_ASSIGN(const auto routes,
+                   RunTool("iproute2", {"ip", "-json", "-4", "route", "show", "table", "all"}));
+  found_ = ParseDevices(links, routes);
   return absl::OkStatus();
 }
 
@@ -33,7 +33,7 @@ absl::StatusOr<std::string> Devices::PublicKey() {
   if (secret->empty()) {
     secret = RunTool(kWireguardTools, {"wg", "genkey"});
     if (!secret.ok()) return secret;
-    if (absl::Status saved = WriteDurably(file, *secret); !saved.ok()) return saved;
+    STELE_TRY(WriteDurably(file, *secret));
   }
   absl::StatusOr<std::string> key = RunTool(kWireguardTools, {"wg", "pubkey"}, *secret);
   if (!key.ok()) return key;

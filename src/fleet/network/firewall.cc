@@ -4,6 +4,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_split.h"
+#include "src/base/status_macros.h"
 #include "src/fleet/network/host_firewall.h"
 #include "src/fleet/network/kernel.h"
 #include "src/fleet/network/ruleset.h"
@@ -88,9 +89,8 @@ std::string NetavarkRemovals() {
 }  // namespace
 
 absl::Status Firewall::Check() {
-  absl::Status status = RunTool("nftables", {"nft", "list", "tables"}).status();
-  if (status.ok()) status = LoadBridgeFilter(true);
-  return status;
+  STELE_TRY(RunTool("nftables", {"nft", "list", "tables"}).status());
+  return LoadBridgeFilter(true);
 }
 
 absl::Status Firewall::Apply(const Plan& plan, bool thorough) {

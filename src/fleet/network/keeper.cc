@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/client/boot_time.h"
 #include "src/command/system/files.h"
 #include "src/fleet/network/engine_network.h"
@@ -141,9 +142,8 @@ void Keeper::Run() {
 }
 
 absl::Status Keeper::Converge(const View& view, bool thorough) {
-  const absl::StatusOr<Applicant> applicant = Describe(view, thorough);
-  if (!applicant.ok()) return applicant.status();
-  const ClaimStep step = DecideClaim(view, *applicant);
+  STELE_TRY_ASSIGN(const Applicant applicant, Describe(view, thorough));
+  const ClaimStep step = DecideClaim(view, applicant);
   if (step.must_withdraw) Withdraw();
   if (!step.problem.empty()) {
     // A host that was told to encrypt must not go on without.
@@ -159,8 +159,8 @@ absl::Status Keeper::Converge(const View& view, bool thorough) {
     held_ports_ = HeldPorts();
     status =
         Carry(view,
-              MakePlan(view, {*step.subnet, applicant->claim.mtu, ReadyInstances(view, catalog_),
-                              held_ports_, IsInstalled("haproxy"), applicant->vital,
+              MakePlan(view, {*step.subnet, applicant.claim.mtu, ReadyInstances(view, catalog_),
+                              held_ports_, IsInstalled("haproxy"), applicant.vital,
                               certificates_.Provide(view.tls)}),
               thorough);
   }
@@ -192,9 +192,8 @@ absl::StatusOr<Applicant> Keeper::Describe(const View& view, bool thorough) {
       .former_subnet = plan_ ? plan_->subnet : Subnet::Parse(saved_subnet_),
       .is_registered = is_registered_};
   if (view.settings && view.settings->mode == Mode::kWireguard) {
-    const absl::StatusOr<std::string> key = devices_.PublicKey();
-    if (!key.ok()) return key.status();
-    applicant.claim.public_key = *key;
+    STELE_TRY_ASSIGN(const std::string key, devices_.PublicKey());
+    applicant.claim.public_key = key;
   }
   applicant.claim.probe = self_test_.name();
   applicant.vital = external_addresses_.Find(view, found, applicant.former_subnet, thorough);
@@ -218,11 +217,10 @@ absl::Status Keeper::Carry(const View& view, Plan plan, bool thorough) {
   const std::optional<Plan> former = std::exchange(plan_, std::move(plan));
   thorough = thorough || !former || former->is_active != plan_->is_active;
   const bool was_disturbed = firewall_.IsDisturbed();
-  absl::Status status = firewall_.Apply(*plan_, thorough);
-  if (!status.ok()) return status;
+  STELE_TRY(firewall_.Apply(*plan_, thorough));
   has_begun_ = true;
   const absl::Status provided = ProvideEngineNetwork(*plan_, thorough);
-  status = devices_.Apply(*plan_, thorough);
+  absl::Status status = devices_.Apply(*plan_, thorough);
   status.Update(provided);
   if (const absl::Status proxied = proxy_.Apply(*plan_); !proxied.ok()) {
     plan_->faults.push_back(
@@ -288,9 +286,8 @@ absl::Status Keeper::ProvideEngineNetwork(const Plan& plan, bool thorough) {
   engine_subnet_.reset();
   if (!*is_there) {
     // podman refuses a subnet in which a device has an address.
-    absl::Status status = devices_.RemoveTunnel(plan.settings.mode);
-    if (status.ok()) status = CreateEngineNetwork(engine_, plan);
-    if (!status.ok()) return status;
+    STELE_TRY(devices_.RemoveTunnel(plan.settings.mode));
+    STELE_TRY(CreateEngineNetwork(engine_, plan));
   }
   engine_subnet_ = plan.subnet;
   return absl::OkStatus();

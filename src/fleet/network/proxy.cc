@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/numbers.h"
+#include "src/base/status_macros.h"
 #include "src/command/system/files.h"
 #include "src/fleet/network/proxy_config.h"
 #include "src/fleet/network/tool.h"
@@ -46,10 +47,9 @@ absl::Status Proxy::Apply(const Plan& plan) {
     if (former != 0) {
       command.insert(command.end(), {"-x", kProxySocket, "-sf", absl::StrCat(former)});
     }
-    absl::Status status = WriteAtomically(directory_ / kNextConfig, config);
-    if (status.ok()) status = WriteAtomically(directory_ / kCertificateList, CertificateList(plan));
-    if (status.ok()) status = RunTool("haproxy", command).status();
-    if (!status.ok()) return status;
+    STELE_TRY(WriteAtomically(directory_ / kNextConfig, config));
+    STELE_TRY(WriteAtomically(directory_ / kCertificateList, CertificateList(plan)));
+    STELE_TRY(RunTool("haproxy", command).status());
     std::filesystem::rename(directory_ / kNextConfig, directory_ / kRunningConfig, ignored);
   }
   running_config_ = std::move(config);

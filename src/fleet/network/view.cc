@@ -5,6 +5,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
@@ -55,29 +56,26 @@ bool IsWireguardKey(const std::string& key) {
 }
 
 absl::StatusOr<Settings> DecodeSettings(const std::string& text) {
-  const absl::StatusOr<SettingsRecord> record = DecodeRecord<SettingsRecord>(text);
-  if (!record.ok()) return record.status();
-  const absl::StatusOr<Subnet> range = ParseRange(record->range);
-  if (!range.ok()) return range.status();
-  return Settings{*range, record->mode};
+  STELE_TRY_ASSIGN(const SettingsRecord record, DecodeRecord<SettingsRecord>(text));
+  STELE_TRY_ASSIGN(const Subnet range, ParseRange(record.range));
+  return Settings{range, record.mode};
 }
 
 absl::StatusOr<Claim> DecodeClaim(const std::string& text) {
-  const absl::StatusOr<ClaimRecord> record = DecodeRecord<ClaimRecord>(text);
-  if (!record.ok()) return record.status();
-  if (absl::Status valid = ValidateHostName(record->host); !valid.ok()) return valid;
-  const std::optional<Ipv4> address = Ipv4::Parse(record->address);
+  STELE_TRY_ASSIGN(const ClaimRecord record, DecodeRecord<ClaimRecord>(text));
+  STELE_TRY(ValidateHostName(record.host));
+  const std::optional<Ipv4> address = Ipv4::Parse(record.address);
   if (!address) return absl::InvalidArgumentError("the address must be an IPv4 address");
-  if (record->mtu < kMinMtu || record->mtu > kMaxMtu) {
+  if (record.mtu < kMinMtu || record.mtu > kMaxMtu) {
     return absl::InvalidArgumentError(
         absl::StrCat("the MTU must be from ", kMinMtu, " to ", kMaxMtu));
   }
-  if (!record->public_key.empty() && !IsWireguardKey(record->public_key)) {
+  if (!record.public_key.empty() && !IsWireguardKey(record.public_key)) {
     return absl::InvalidArgumentError("the public key must be 32 bytes in Base64");
   }
-  Claim claim = {record->host, *address, record->mtu, record->public_key};
-  if (const auto probe = Ipv4::Parse(record->probe_address)) {
-    claim.probe = {*probe, record->probe_id};
+  Claim claim = {record.host, *address, record.mtu, record.public_key};
+  if (const auto probe = Ipv4::Parse(record.probe_address)) {
+    claim.probe = {*probe, record.probe_id};
   }
   return claim;
 }
@@ -89,9 +87,8 @@ absl::Status Replace(std::map<std::string, Record>& records, const Entry& entry,
   const std::string name = entry.key.substr(prefix.size());
   records.erase(name);
   if (!entry.value) return absl::OkStatus();
-  absl::StatusOr<Record> record = decode(name, *entry.value);
-  if (!record.ok()) return record.status();
-  records[name] = *std::move(record);
+  STELE_TRY_ASSIGN(Record record, decode(name, *entry.value));
+  records[name] = std::move(record);
   return absl::OkStatus();
 }
 

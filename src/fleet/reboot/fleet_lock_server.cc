@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/base/http/server.h"
+#include "src/base/status_macros.h"
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/reboot/host_addresses.h"
@@ -158,7 +159,7 @@ class HttpLockServer final : public FleetLockServer {
 absl::StatusOr<std::unique_ptr<FleetLockServer>> FleetLockServer::Start(const RebootLock& lock,
                                                                         FleetLockOptions options) {
   auto server = std::make_unique<HttpLockServer>(lock, std::move(options));
-  if (absl::Status listening = server->Listen(); !listening.ok()) return listening;
+  STELE_TRY(server->Listen());
   return server;
 }
 

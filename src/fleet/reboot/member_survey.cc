@@ -3,6 +3,7 @@
 #include <thread>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/client/client.h"
 #include "src/fleet/reboot/host_addresses.h"
 
@@ -40,10 +41,9 @@ std::string ProblemOf(const ReachedVoter& voter) {
 }  // namespace
 
 absl::StatusOr<Voters> ListVoters(client::Client& client) {
-  const auto list = client.MemberList();
-  if (!list.ok()) return list.status();
+  STELE_TRY_ASSIGN(const auto list, client.MemberList());
   Voters voters;
-  for (const etcdserverpb::Member& member : list->members()) {
+  for (const etcdserverpb::Member& member : list.members()) {
     if (member.islearner()) continue;
     Voter& voter = voters.emplace_back();
     voter.id = member.id();

@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/command/records/client_calls.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/reboot/window.h"
@@ -32,31 +33,29 @@ absl::StatusOr<std::optional<Refusal>> RebootLock::AttemptLock(const std::string
                                                                const Claim& claim) const {
   // The record is read before the members are probed. A host that takes or releases the lock in
   // between changes the record, and so fails the transaction.
-  absl::StatusOr<Stored> stored = Load();
-  if (!stored.ok()) return stored.status();
-  const Group* group = stored->state.Find(name);
+  STELE_TRY_ASSIGN(Stored stored, Load());
+  const Group* group = stored.state.Find(name);
   if (group == nullptr) return UnknownGroup(name);
   if (group->IsHeldBy(claim.id)) {
     // An unlock that has timed out may still be under way. This write makes its guard fail.
-    if (absl::Status saved = Save(*stored); !saved.ok()) return saved;
+    STELE_TRY(Save(stored));
     return std::nullopt;
   }
   if (auto refusal = CheckGroup(*group, absl::Now()); !refusal.ok() || *refusal) return refusal;
 
-  absl::StatusOr<Voters> voters = ListVoters(client_);
-  if (!voters.ok()) return voters.status();
+  STELE_TRY_ASSIGN(Voters voters, ListVoters(client_));
   Holder holder = {claim, {}, absl::FromUnixSeconds(absl::ToUnixSeconds(absl::Now()))};
-  for (const Voter& voter : VotersOn(claim, *voters)) holder.members.push_back(voter.name);
+  for (const Voter& voter : VotersOn(claim, voters)) holder.members.push_back(voter.name);
   if (holder.members.empty() && !claim.member.empty() && claim.member != kNoMember) {
     return absl::InvalidArgumentError(absl::StrCat(
         "the store has no voting member ", Quoted(claim.member), "; see `stele member list`"));
   }
   if (!holder.members.empty()) {
-    ProbeVoters(connect_, *voters);
-    if (std::optional<Refusal> refusal = CheckQuorum(stored->state, claim, *voters)) return refusal;
+    ProbeVoters(connect_, voters);
+    if (std::optional<Refusal> refusal = CheckQuorum(stored.state, claim, voters)) return refusal;
   }
-  stored->state.FindOrAdd(name).holders.push_back(std::move(holder));
-  if (absl::Status saved = Save(*stored); !saved.ok()) return saved;
+  stored.state.FindOrAdd(name).holders.push_back(std::move(holder));
+  STELE_TRY(Save(stored));
   return std::nullopt;
 }
 
@@ -90,7 +89,7 @@ absl::StatusOr<bool> RebootLock::Unlock(const std::string& group, const std::str
 }
 
 absl::Status RebootLock::SetMax(const std::string& group, int64_t max) const {
-  if (absl::Status valid = ValidateGroupName(group); !valid.ok()) return valid;
+  STELE_TRY(ValidateGroupName(group));
   if (max < 0) return absl::InvalidArgumentError("the number of holders must be 0 or more");
   return Update([&](LockState& state) {
     state.FindOrAdd(group).max = max;
@@ -112,18 +111,15 @@ absl::Status RebootLock::SetWindows(const std::string& group, const Strings& win
 }
 
 absl::StatusOr<LockState> RebootLock::Read() const {
-  absl::StatusOr<Stored> stored = Load();
-  if (!stored.ok()) return stored.status();
-  return std::move(stored->state);
+  STELE_TRY_ASSIGN(Stored stored, Load());
+  return std::move(stored.state);
 }
 
 absl::StatusOr<RebootLock::Stored> RebootLock::Load() const {
-  const absl::StatusOr<Entry> entry = ReadEntry(client_, kLockKey);
-  if (!entry.ok()) return entry.status();
-  absl::StatusOr<LockState> state = entry->value ? DecodeLockState(*entry->value) : LockState();
-  if (!state.ok()) return state.status();
-  state->FindOrAdd(kDefaultGroup);
-  return Stored{*std::move(state), entry->mod_revision};
+  STELE_TRY_ASSIGN(const Entry entry, ReadEntry(client_, kLockKey));
+  STELE_TRY_ASSIGN(LockState state, entry.value ? DecodeLockState(*entry.value) : LockState());
+  state.FindOrAdd(kDefaultGroup);
+  return Stored{std::move(state), entry.mod_revision};
 }
 
 absl::Status RebootLock::Save(const Stored& stored) const {
@@ -137,11 +133,10 @@ absl::Status RebootLock::Save(const Stored& stored) const {
 absl::Status RebootLock::Update(const std::function<absl::Status(LockState&)>& change) const {
   absl::Status status;
   for (int i = 0; i < kMaxAttempts; ++i) {
-    absl::StatusOr<Stored> stored = Load();
-    if (!stored.ok()) return stored.status();
-    const LockState before = stored->state;
-    status = change(stored->state);
-    if (status.ok() && stored->state != before) status = Save(*stored);
+    STELE_TRY_ASSIGN(Stored stored, Load());
+    const LockState before = stored.state;
+    status = change(stored.state);
+    if (status.ok() && stored.state != before) status = Save(stored);
     if (!absl::IsAborted(status)) break;
   }
   return status;

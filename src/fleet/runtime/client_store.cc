@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/client/client.h"
 
 namespace stele::fleet {
@@ -53,9 +54,8 @@ void ClientStore::Grant(int64_t ttl_seconds, std::function<void(absl::StatusOr<i
   workers_.Call(
       loop_,
       [&client = client_, ttl_seconds]() -> absl::StatusOr<int64_t> {
-        const auto response = client.LeaseGrant(ttl_seconds);
-        if (!response.ok()) return response.status();
-        return response->id();
+        STELE_TRY_ASSIGN(const auto response, client.LeaseGrant(ttl_seconds));
+        return response.id();
       },
       std::move(done));
 }

@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "src/base/status_macros.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
 #include "src/fleet/model/text.h"
@@ -90,9 +91,8 @@ absl::Status ApplyTransfer(FleetState& state, const Entry& entry) {
 absl::Status ApplyNetworkJob(FleetState& state, const std::string& name, const Entry& entry) {
   state.network_jobs.erase(name);
   if (!entry.value) return absl::OkStatus();
-  absl::StatusOr<NetworkJob> job = DecodeNetworkJob(name, *entry.value);
-  if (!job.ok()) return job.status();
-  state.network_jobs[name] = *std::move(job);
+  STELE_TRY_ASSIGN(NetworkJob job, DecodeNetworkJob(name, *entry.value));
+  state.network_jobs[name] = std::move(job);
   return absl::OkStatus();
 }
 

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "src/base/status_macros.h"
 #include "src/command/system/files.h"
 #include "src/command/system/program.h"
 #include "src/fleet/model/json_record.h"
@@ -56,8 +57,7 @@ class LegoRun {
   absl::Status Run(const Strings& command, Strings flags, absl::Duration timeout) const {
     Strings words = {"env"};
     if (!settings_.acme_ca.empty()) {
-      absl::Status written = WriteAtomically(directory_ / "ca.pem", settings_.acme_ca);
-      if (!written.ok()) return written;
+      STELE_TRY(WriteAtomically(directory_ / "ca.pem", settings_.acme_ca));
       words.push_back("LEGO_CA_CERTIFICATES=" + (directory_ / "ca.pem").string());
     }
     flags.insert(flags.end(), {"--accept-tos", "--server=" + settings_.acme,
@@ -122,13 +122,11 @@ absl::StatusOr<Issued> RunLego(const TlsSettings& settings, const std::string& a
                                const std::string& domain, const std::filesystem::path& directory,
                                absl::Duration timeout) {
   const LegoRun lego(settings, directory);
-  absl::Status status = lego.SetAccount(account_key);
-  if (!status.ok()) return status;
-  status = lego.Run(
+  STELE_TRY(lego.SetAccount(account_key));
+  STELE_TRY(lego.Run(
       {"run"},
       {"--domains=" + domain, "--http", "--http.webroot=" + (directory / "challenges").string()},
-      timeout);
-  if (!status.ok()) return status;
+      timeout));
   return Issued{ContentOf(directory / "certificates" / (domain + ".crt")),
                 ContentOf(directory / "certificates" / (domain + ".key"))};
 }
@@ -137,7 +135,7 @@ absl::StatusOr<std::string> RegisterWithLego(const TlsSettings& settings,
                                              const std::filesystem::path& directory,
                                              absl::Duration timeout) {
   const LegoRun lego(settings, directory);
-  if (absl::Status made = lego.Run({"accounts", "register"}, {}, timeout); !made.ok()) return made;
+  STELE_TRY(lego.Run({"accounts", "register"}, {}, timeout));
   return ContentOf(lego.KeyFile());
 }
 

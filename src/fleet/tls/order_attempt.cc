@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/client/boot_time.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/store/fleet_state.h"
@@ -26,13 +27,12 @@ Guard Unchanged(const TlsRecords& records, const std::string& key) {
 // Adds a new account to `claim` if there is none for this secret key.
 absl::StatusOr<Account> AccountFor(client::Client& client, const SecretKey& secret,
                                    Transaction& claim) {
-  const absl::StatusOr<Entry> entry = ReadEntry(client, kAcmeAccountKey);
-  if (!entry.ok()) return entry.status();
-  absl::StatusOr<SealedKey> sealed = DecodeAcmeAccount(entry->value.value_or(""));
+  STELE_TRY_ASSIGN(const Entry entry, ReadEntry(client, kAcmeAccountKey));
+  absl::StatusOr<SealedKey> sealed = DecodeAcmeAccount(entry.value.value_or(""));
   absl::StatusOr<Account> account = sealed.ok() ? OpenAccount(*sealed, secret) : sealed.status();
   if (account.ok()) return account;
   if (sealed = NewAccountKey(secret); !sealed.ok()) return sealed.status();
-  claim.Append({{{kAcmeAccountKey, Guard::Field::kModRevision, entry->mod_revision}},
+  claim.Append({{{kAcmeAccountKey, Guard::Field::kModRevision, entry.mod_revision}},
                 {{kAcmeAccountKey, Encode(*sealed)}}});
   return OpenAccount(*sealed, secret);
 }
@@ -65,10 +65,9 @@ absl::StatusOr<Account> ReplaceAccount(const OrderSite& site, const SecretKey& s
   absl::StatusOr<Account> stored = AccountFor(*site.client, secret, unused);
   if (!stored.ok() || stored->thumbprint != unknown.thumbprint) return stored;
   const auto key = RegisterWithLego(settings, site.state_directory / "acme/~account", timeout);
-  const absl::StatusOr<SealedKey> sealed = key.ok() ? SealAccountKey(*key, secret) : key.status();
-  if (!sealed.ok()) return sealed.status();
-  const auto saved = CommitTransaction(*site.client, {{}, {{kAcmeAccountKey, Encode(*sealed)}}});
-  return saved.ok() ? OpenAccount(*sealed, secret) : saved.status();
+  STELE_TRY_ASSIGN(const SealedKey sealed, key.ok() ? SealAccountKey(*key, secret) : key.status());
+  const auto saved = CommitTransaction(*site.client, {{}, {{kAcmeAccountKey, Encode(sealed)}}});
+  return saved.ok() ? OpenAccount(sealed, secret) : saved.status();
 }
 
 absl::Status CommitPatiently(client::Client& client, const Transaction& transaction) {

@@ -15,6 +15,7 @@
 #include "src/base/openssl_types.h"
 #include "src/base/pem_text.h"
 #include "src/base/sha256.h"
+#include "src/base/status_macros.h"
 #include "src/client/tls_system_authorities.h"
 
 namespace stele::fleet::tls {
@@ -129,9 +130,8 @@ std::vector<CertificatePtr> PathToSystemCa(const ServerPair& pair) {
 }
 
 absl::StatusOr<SealedKey> Seal(EVP_PKEY* key, const SecretKey& secret, const char* context) {
-  const absl::StatusOr<std::string> sealed = secret.Encrypt(KeyText(key), context);
-  if (!sealed.ok()) return sealed.status();
-  return SealedKey{absl::Base64Escape(*sealed), secret.id()};
+  STELE_TRY_ASSIGN(const std::string sealed, secret.Encrypt(KeyText(key), context));
+  return SealedKey{absl::Base64Escape(sealed), secret.id()};
 }
 
 absl::StatusOr<std::string> Open(const SealedKey& key, const SecretKey& secret,
@@ -159,22 +159,20 @@ std::string Coordinate(EVP_PKEY* key, const char* name) {
 absl::StatusOr<Certificate> SealCertificate(const std::string& chain, const std::string& key,
                                             const std::string& name, const SecretKey& secret,
                                             bool* is_trusted) {
-  const absl::StatusOr<ServerPair> pair =
-      ReadPair(server::CanonicalPem(chain), server::CanonicalPem(key));
-  if (!pair.ok()) return pair.status();
-  X509* const leaf = pair->chain[0].get();
+  STELE_TRY_ASSIGN(const ServerPair pair,
+                   ReadPair(server::CanonicalPem(chain), server::CanonicalPem(key)));
+  X509* const leaf = pair.chain[0].get();
   const std::string host = name.starts_with("*.") ? "stele-any-name" + name.substr(1) : name;
   if (X509_check_host(leaf, host.data(), host.size(), X509_CHECK_FLAG_NEVER_CHECK_SUBJECT,
                       nullptr) != 1) {
     return absl::InvalidArgumentError("the certificate's alternative names do not include " + name);
   }
-  const absl::StatusOr<SealedKey> sealed = Seal(pair->key.get(), secret, kCertificateContext);
-  if (!sealed.ok()) return sealed.status();
-  Certificate certificate = {ChainText(*pair), *sealed, "", TimeOf(X509_get0_notBefore(leaf)),
+  STELE_TRY_ASSIGN(const SealedKey sealed, Seal(pair.key.get(), secret, kCertificateContext));
+  Certificate certificate = {ChainText(pair), sealed, "", TimeOf(X509_get0_notBefore(leaf)),
                              absl::InfiniteFuture()};
   // Clients ignore an expired cross-signature beyond a CA that they trust.
-  const std::vector<CertificatePtr> path = PathToSystemCa(*pair);
-  for (const CertificatePtr& each : path.empty() ? pair->chain : path) {
+  const std::vector<CertificatePtr> path = PathToSystemCa(pair);
+  for (const CertificatePtr& each : path.empty() ? pair.chain : path) {
     certificate.not_after = std::min(certificate.not_after, TimeOf(X509_get0_notAfter(each.get())));
   }
   if (is_trusted != nullptr) *is_trusted = !path.empty();
@@ -184,10 +182,9 @@ absl::StatusOr<Certificate> SealCertificate(const std::string& chain, const std:
 absl::StatusOr<std::string> OpenCertificate(const Certificate& certificate,
                                             const SecretKey& secret) {
   const absl::StatusOr<std::string> key = Open(certificate.key, secret, kCertificateContext);
-  const absl::StatusOr<ServerPair> pair =
-      key.ok() ? ReadPair(certificate.chain, *key) : key.status();
-  if (!pair.ok()) return pair.status();
-  return ChainText(*pair) + KeyText(pair->key.get());
+  STELE_TRY_ASSIGN(const ServerPair pair,
+                   key.ok() ? ReadPair(certificate.chain, *key) : key.status());
+  return ChainText(pair) + KeyText(pair.key.get());
 }
 
 absl::StatusOr<SealedKey> NewAccountKey(const SecretKey& secret) {
@@ -197,14 +194,13 @@ absl::StatusOr<SealedKey> NewAccountKey(const SecretKey& secret) {
 }
 
 absl::StatusOr<Account> OpenAccount(const SealedKey& sealed, const SecretKey& secret) {
-  const absl::StatusOr<std::string> text = Open(sealed, secret, kAccountContext);
-  if (!text.ok()) return text.status();
-  const KeyPtr key = ReadKey(*text);
+  STELE_TRY_ASSIGN(const std::string text, Open(sealed, secret, kAccountContext));
+  const KeyPtr key = ReadKey(text);
   if (key == nullptr) return absl::InvalidArgumentError("the account's key is malformed");
   const std::string web_key = absl::StrCat(
       R"({"crv":"P-256","kty":"EC","x":")", Coordinate(key.get(), OSSL_PKEY_PARAM_EC_PUB_X),
       R"(","y":")", Coordinate(key.get(), OSSL_PKEY_PARAM_EC_PUB_Y), "\"}");
-  return Account{*text, absl::WebSafeBase64Escape(Sha256Of(web_key))};
+  return Account{text, absl::WebSafeBase64Escape(Sha256Of(web_key))};
 }
 
 absl::StatusOr<SealedKey> SealAccountKey(const std::string& pem, const SecretKey& secret) {

@@ -8,6 +8,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/client/endpoints.h"
 #include "src/command/exit_status.h"
 #include "src/fleet/model/data.h"
@@ -41,11 +42,10 @@ absl::StatusOr<Ticket> WriteTicket(client::Client& client,
   constexpr int64_t kTicketTtlSeconds = 30;
   std::string secret = NewTicketSecret();
   if (secret.empty()) return absl::InternalError("the system has no random numbers");
-  auto lease = client::Session::Create(client, {kTicketTtlSeconds});
-  if (!lease.ok()) return lease.status();
-  const auto written = (*lease)->client().Put(key_of(secret), value, (*lease)->lease_id());
+  STELE_TRY_ASSIGN(auto lease, client::Session::Create(client, {kTicketTtlSeconds}));
+  const auto written = lease->client().Put(key_of(secret), value, lease->lease_id());
   if (!written.ok()) return written.status();
-  return Ticket{std::move(secret), *std::move(lease)};
+  return Ticket{std::move(secret), std::move(lease)};
 }
 
 absl::StatusOr<Ticket> TakeTicket(cli::Session& session, const std::string& job,
@@ -129,16 +129,15 @@ absl::Status AgentClient::Failure(httplib::Error error) const {
 }
 
 absl::Status AgentClient::UseTls(const cli::GlobalFlags& flags) {
-  const absl::StatusOr<client::Endpoint> endpoint = client::ParseEndpoint(url_);
-  if (!endpoint.ok()) return endpoint.status();
-  const auto files = client::TlsFiles::Read(
-      {.ca_file = flags.cacert,
-       .certificate_file = "",
-       .key_file = "",
-       .skip_verify = flags.insecure_skip_tls_verify || !certificate_id_.empty()});
-  if (!files.ok()) return files.status();
-  files_ = *files;
-  host_ = endpoint->Host();
+  STELE_TRY_ASSIGN(const client::Endpoint endpoint, client::ParseEndpoint(url_));
+  STELE_TRY_ASSIGN(const auto files,
+                   client::TlsFiles::Read({.ca_file = flags.cacert,
+                                           .certificate_file = "",
+                                           .key_file = "",
+                                           .skip_verify = flags.insecure_skip_tls_verify ||
+                                                          !certificate_id_.empty()}));
+  files_ = files;
+  host_ = endpoint.Host();
   http_.enable_server_certificate_verification(false);
   SSL_CTX_set_verify(http_.ssl_context(), SSL_VERIFY_PEER, nullptr);
   SSL_CTX_set_cert_verify_callback(http_.ssl_context(), Verify, this);

@@ -15,6 +15,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/client/boot_time.h"
 #include "src/client/session.h"
 #include "src/command/records/client_calls.h"
@@ -69,8 +70,8 @@ class BackupRun {
         volumes_(volumes),
         policy_(volumes.front().backup.value_or(BackupPolicy{.keep = absl::InfiniteDuration()})),
         progress_([this, &progress](const std::string& step, int64_t done, int64_t total) {
-          const absl::Status going = MayGoOn();
-          return going.ok() ? progress(step, done, total) : going;
+          STELE_TRY(MayGoOn());
+          return progress(step, done, total);
         }),
         restic_(context, progress_) {
     for (const Volume& volume : volumes) names_.push_back(volume.name);
@@ -133,9 +134,8 @@ class BackupRun {
 
   // restic can neither create a repository twice at once nor prune during a backup.
   absl::Status Lock() {
-    auto lease = client::Session::Create(context_.client, {kBackupLockTtlSeconds});
-    if (!lease.ok()) return lease.status();
-    lock_ = *std::move(lease);
+    STELE_TRY_ASSIGN(auto lease, client::Session::Create(context_.client, {kBackupLockTtlSeconds}));
+    lock_ = std::move(lease);
     for (;; absl::SleepFor(absl::Seconds(1))) {
       const auto taken = CommitTransaction(
           context_.client,
@@ -147,29 +147,27 @@ class BackupRun {
   }
 
   absl::Status Create() const {
-    if (absl::Status mounted = CheckPlaceOfNewRepository(context_); !mounted.ok()) return mounted;
-    if (absl::Status created = restic_.Init(); !created.ok()) return created;
+    STELE_TRY(CheckPlaceOfNewRepository(context_));
+    STELE_TRY(restic_.Init());
     const absl::StatusOr<std::string> id = restic_.Id();
     return id.ok() ? RememberRepository(context_, *id) : id.status();
   }
 
   absl::Status Open(bool may_create) {
-    const absl::StatusOr<std::string> id = restic_.Id();
-    if (!id.ok()) return id.status();
-    if (absl::Status known = CheckRepository(context_, *id); !known.ok()) return known;
-    if (id->empty()) {
+    STELE_TRY_ASSIGN(const std::string id, restic_.Id());
+    STELE_TRY(CheckRepository(context_, id));
+    if (id.empty()) {
       is_new_repository_ = true;
       if (may_create) return Create();
       return absl::NotFoundError(
           absl::StrCat("there are no backups of volumes at ", context_.backups.url,
                        " any more; if that is intended, run `stele fleet volumes backup`"));
     }
-    if (absl::Status noted = RememberRepository(context_, *id); !noted.ok()) return noted;
+    STELE_TRY(RememberRepository(context_, id));
     const absl::StatusOr<std::string> listed = restic_.List();
-    const absl::StatusOr<Snapshots> all = listed.ok() ? DecodeSnapshots(*listed) : listed.status();
-    if (!all.ok()) return all.status();
-    snapshots_ = *all;
-    if (!all->empty()) number_ = all->back().number + 1;
+    STELE_TRY_ASSIGN(const Snapshots all, listed.ok() ? DecodeSnapshots(*listed) : listed.status());
+    snapshots_ = all;
+    if (!all.empty()) number_ = all.back().number + 1;
     return absl::OkStatus();
   }
 
@@ -198,8 +196,7 @@ class BackupRun {
       const std::function<absl::Status(const Volume&, const fs::path&)>& work) const {
     for (const Volume& volume : with_files_) {
       const absl::StatusOr<fs::path> place = context_.docker.volumes().PlaceOf(volume.name);
-      absl::Status status = place.ok() ? work(volume, *place) : place.status();
-      if (!status.ok()) return status;
+      STELE_TRY(place.ok() ? work(volume, *place) : place.status());
     }
     return absl::OkStatus();
   }
@@ -208,7 +205,7 @@ class BackupRun {
     const absl::Time since = absl::Now() - absl::Seconds(2);
     const absl::Duration start = client::BootTime();
     absl::Status status = ForEachVolume([this](const Volume& volume, const fs::path& place) {
-      if (absl::Status synced = SyncFileSystem(place); !synced.ok()) return synced;
+      STELE_TRY(SyncFileSystem(place));
       return Upload(volume, place, policy_.stop ? Snapshot::Kind::kDraft : Snapshot::Kind::kFiles,
                     /*may_change=*/true);
     });
@@ -216,7 +213,7 @@ class BackupRun {
     pause_ends_at_ = 2 * client::BootTime() - start + kMaxBackupPause;
     status = context_.WhilePaused(names_, progress_, [&] {
       return ForEachVolume([&](const Volume& volume, const fs::path& place) {
-        if (absl::Status touched = TouchChangedFiles(place, since); !touched.ok()) return touched;
+        STELE_TRY(TouchChangedFiles(place, since));
         return Upload(volume, place, Snapshot::Kind::kFiles, /*may_change=*/false);
       });
     });
@@ -259,20 +256,18 @@ class BackupRun {
 
   absl::Status WriteDump(const fs::path& path) const {
     ExecRequest request = {.job = volumes_.front().backup_job, .command = policy_.dump};
-    const absl::StatusOr<std::vector<Container>> containers = context_.docker.List();
-    if (!containers.ok()) return containers.status();
-    for (const Container& each : *containers) {
+    STELE_TRY_ASSIGN(const std::vector<Container> containers, context_.docker.List());
+    for (const Container& each : containers) {
       if (each.state == Container::State::kRunning && JobOfInstance(each.instance) == request.job) {
         request.instance = each.instance;
       }
     }
     if (request.instance.empty()) return absl::NotFoundError(request.job + " is not running");
-    const auto session = ExecSession::Start(context_.docker, request);
-    if (!session.ok()) return session.status();
+    STELE_TRY_ASSIGN(const auto session, ExecSession::Start(context_.docker, request));
     std::ofstream file(path, std::ios::binary);
     std::string errors;
     absl::Duration advanced_at = client::BootTime();
-    while (std::optional<std::string> frames = (*session)->Read()) {
+    while (std::optional<std::string> frames = session->Read()) {
       while (const auto frame = TakeFrame(*frames)) {
         advanced_at = client::BootTime();
         if (frame->first == FrameKind::kOutput) file << frame->second;
@@ -289,7 +284,7 @@ class BackupRun {
     }
     absl::StripAsciiWhitespace(&errors);
     if (!file.flush()) return SystemError("cannot write " + path.string());
-    if ((*session)->Result() != Frame(FrameKind::kExitCode, "0")) {
+    if (session->Result() != Frame(FrameKind::kExitCode, "0")) {
       return absl::UnknownError("the dump failed: " + errors);
     }
     return file.tellp() > 0 ? absl::OkStatus() : absl::UnknownError("the dump printed nothing");

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "src/base/status_macros.h"
 #include "src/command/system/files.h"
 #include "src/command/system/program.h"
 #include "src/fleet/model/secret_key.h"
@@ -59,7 +60,7 @@ absl::Status BackupSettings::Check() const {
 absl::StatusOr<text::Strings> BackupSettings::Environment() const {
   if (url.empty()) return absl::FailedPreconditionError("the agent lacks --backup-url");
   if (!IsInstalled("restic")) return absl::FailedPreconditionError("restic is not installed");
-  if (const auto key = SecretKey::Read(key_file); !key.ok()) return key.status();
+  STELE_TRY(SecretKey::Read(key_file).status());
   const auto whole = [](const std::string& path) {
     return std::filesystem::absolute(path).string();
   };

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "src/base/status_macros.h"
 #include "src/command/records/client_calls.h"
 #include "src/command/system/files.h"
 #include "src/fleet/model/data.h"
@@ -51,9 +52,8 @@ absl::Status CheckPlaceOfNewRepository(const TransferContext& context) {
 
 absl::Status CheckRepository(const TransferContext& context, const std::string& id) {
   const std::string key = kRoot + RepositoryRecord(context);
-  const absl::StatusOr<Entry> entry = ReadEntry(context.client, key);
-  if (!entry.ok()) return entry.status();
-  const std::string known = entry->value.value_or(ContentOf(RepositoryFile(context)));
+  STELE_TRY_ASSIGN(const Entry entry, ReadEntry(context.client, key));
+  const std::string known = entry.value.value_or(ContentOf(RepositoryFile(context)));
   if (known.empty() || known == "new" || known == id) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat(
       "the fleet's backups are not at ", context.backups.url, ", which has ",

@@ -7,6 +7,7 @@
 #include <functional>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/client/boot_time.h"
 #include "src/command/records/client_calls.h"
 #include "src/command/system/files.h"
@@ -94,18 +95,16 @@ class Operation {
   }
 
   absl::Status ListBackups(const Restic& restic) {
-    const absl::StatusOr<std::string> id = restic.Id();
-    if (!id.ok()) return id.status();
-    if (absl::Status known = CheckRepository(context_, *id); !known.ok()) return known;
+    STELE_TRY_ASSIGN(const std::string id, restic.Id());
+    STELE_TRY(CheckRepository(context_, id));
     const absl::StatusOr<std::string> listed = restic.List();
     return listed.ok() ? Emit(FrameKind::kOutput, *listed) : listed.status();
   }
 
   absl::Status WithoutOtherWriters(const std::function<absl::Status()>& work) const {
-    absl::Status status = CheckNoOtherWriter(context_.docker.api(), context_.host, volumes_);
-    if (status.ok()) status = work();
-    return status.ok() ? CheckNoOtherWriter(context_.docker.api(), context_.host, volumes_)
-                       : status;
+    STELE_TRY(CheckNoOtherWriter(context_.docker.api(), context_.host, volumes_));
+    STELE_TRY(work());
+    return CheckNoOtherWriter(context_.docker.api(), context_.host, volumes_);
   }
 
   absl::Status Emit(FrameKind kind, std::string_view data) {
@@ -136,9 +135,9 @@ class Operation {
 
   absl::Status MakeStages() {
     for (const std::string& name : volumes_) {
-      const auto stage = context_.docker.volumes().Stage(name, ContentId(key_, name));
-      if (!stage.ok()) return stage.status();
-      stages_.push_back(*stage);
+      STELE_TRY_ASSIGN(const auto stage,
+                       context_.docker.volumes().Stage(name, ContentId(key_, name)));
+      stages_.push_back(stage);
     }
     return absl::OkStatus();
   }
@@ -174,11 +173,10 @@ class Operation {
   absl::Status CopyWhileInUse(const std::function<absl::Status(size_t, const TreeMessage&)>& emit) {
     Begin("copying", 0);
     for (const std::string& name : volumes_) {
-      const absl::StatusOr<fs::path> place = context_.docker.volumes().PlaceOf(name);
-      if (!place.ok()) return place.status();
-      total_ += DiskUsageOf(*place);
-      StringMap tops = {{"data", *place}};
-      const std::string sent = place->string() + kSentSuffix;
+      STELE_TRY_ASSIGN(const fs::path place, context_.docker.volumes().PlaceOf(name));
+      total_ += DiskUsageOf(place);
+      StringMap tops = {{"data", place}};
+      const std::string sent = place.string() + kSentSuffix;
       if (access(sent.c_str(), F_OK) == 0) tops[absl::StrCat("data", kSentSuffix)] = sent;
       senders_.emplace_back(tops, std::bind_front(emit, senders_.size()),
                             std::bind_front(&Operation::Advance, this));
@@ -191,15 +189,14 @@ class Operation {
   absl::Status SendPass(bool is_last) {
     if (is_last) Begin("copying the last changes", 0);
     for (TreeSender& sender : senders_) {
-      if (absl::Status sent = sender.SendPass(is_last); !sent.ok()) return sent;
+      STELE_TRY(sender.SendPass(is_last));
     }
     return absl::OkStatus();
   }
 
   absl::Status Send() {
-    absl::Status status = context_.CheckCurrent(volumes_);
-    if (!status.ok()) return status;
-    status = CopyWhileInUse([this](size_t volume, const TreeMessage& message) {
+    STELE_TRY(context_.CheckCurrent(volumes_));
+    absl::Status status = CopyWhileInUse([this](size_t volume, const TreeMessage& message) {
       return Emit(FrameKind::kOutput, static_cast<char>(volume) + Encode(message));
     });
     if (status.ok()) status = Emit(FrameKind::kStarted, "");
@@ -232,21 +229,17 @@ class Operation {
   }
 
   absl::Status Receive() {
-    const absl::StatusOr<Changes> records = ReadSnapshot(context_.client, kRoot);
-    if (!records.ok()) return records.status();
+    STELE_TRY_ASSIGN(const Changes records, ReadSnapshot(context_.client, kRoot));
     FleetState state;
-    state.Apply(*records);
-    if (absl::Status pulled = PullImages(state); !pulled.ok()) return pulled;
-    const auto sender =
-        AgentClient::For(UrlOfAgent(state, transfer_.from), context_.connection, secret_);
-    if (!sender.ok()) return sender.status();
+    state.Apply(records);
+    STELE_TRY(PullImages(state));
+    STELE_TRY_ASSIGN(const auto sender, AgentClient::For(UrlOfAgent(state, transfer_.from),
+                                                         context_.connection, secret_));
     std::deque<TreeReceiver> receivers;
     for (const fs::path& stage : stages_) receivers.emplace_back(stage);
-    return (*sender)->RunTransfer([&](FrameKind kind, const std::string& data) {
+    return sender->RunTransfer([&](FrameKind kind, const std::string& data) {
       for (const fs::path& stage : stages_) {
-        absl::Status synced =
-            kind == FrameKind::kStarted ? SyncFileSystem(stage) : absl::OkStatus();
-        if (!synced.ok()) return synced;
+        STELE_TRY(kind == FrameKind::kStarted ? SyncFileSystem(stage) : absl::OkStatus());
       }
       if (kind != FrameKind::kOutput) return Emit(kind, data);
       const auto volume = static_cast<unsigned char>(data[0]);
@@ -276,10 +269,9 @@ class Operation {
                            : output_(bytes);
       });
     }
-    absl::Status status = MakeStages();
-    if (!status.ok()) return status;
+    STELE_TRY(MakeStages());
     TreeReceiver receiver(stages_[0]);
-    status =
+    absl::Status status =
         CopyWhileInUse([&](size_t, const TreeMessage& message) { return receiver.Take(message); });
     if (status.ok()) {
       status =
@@ -294,16 +286,15 @@ class Operation {
 
   absl::Status Copy() {
     for (size_t i = 0; i < stages_.size(); ++i) {
-      const absl::StatusOr<fs::path> place =
-          context_.docker.volumes().PlaceOf(transfer_.snapshots[i]);
-      if (!place.ok()) return place.status();
-      Begin("copying", DiskUsageOf(*place));
+      STELE_TRY_ASSIGN(const fs::path place,
+                       context_.docker.volumes().PlaceOf(transfer_.snapshots[i]));
+      Begin("copying", DiskUsageOf(place));
       TreeReceiver receiver(stages_[i]);
       TreeSender sender(
-          {{"data", *place}},
+          {{"data", place}},
           [&receiver](const TreeMessage& message) { return receiver.Take(message); },
           std::bind_front(&Operation::Advance, this));
-      if (absl::Status sent = sender.SendPass(/*is_last=*/true); !sent.ok()) return sent;
+      STELE_TRY(sender.SendPass(/*is_last=*/true));
     }
     return absl::OkStatus();
   }
@@ -311,8 +302,8 @@ class Operation {
   absl::Status Import() {
     const fs::path& stage = stages_[0];
     absl::Status status = UnpackTar(stage / kArchiveFile, stage / "data", [&](std::string_view) {
-      const absl::Status space = CheckFreeSpace(stage);
-      return space.ok() ? Report("unpacking", 0, 0) : space;
+      STELE_TRY(CheckFreeSpace(stage));
+      return Report("unpacking", 0, 0);
     });
     unlink((stage / kArchiveFile).c_str());
     if (std::error_code ignored;
@@ -342,8 +333,8 @@ class Operation {
   const std::function<bool(const std::string&)>& write_;
   const OnProgress progress_ = std::bind_front(&Operation::Report, this);
   const OnBytes output_ = [this](std::string_view bytes) {
-    const absl::Status sent = Emit(FrameKind::kOutput, bytes);
-    return sent.ok() ? Advance(std::ssize(bytes)) : sent;
+    STELE_TRY(Emit(FrameKind::kOutput, bytes));
+    return Advance(std::ssize(bytes));
   };
   std::vector<fs::path> stages_;
   std::deque<TreeSender> senders_;
@@ -395,22 +386,21 @@ void PerformTransfer(const TransferContext& context, const std::string& secret,
 
 absl::Status TakeUpload(const TransferContext& context, const std::string& secret, int64_t offset,
                         const std::string& bytes) {
-  const absl::StatusOr<Transfer> transfer = TransferOf(context, secret);
-  if (!transfer.ok()) return transfer.status();
-  if (transfer->action != Transfer::Action::kImport) {
+  STELE_TRY_ASSIGN(const Transfer transfer, TransferOf(context, secret));
+  if (transfer.action != Transfer::Action::kImport) {
     return absl::PermissionDeniedError("the ticket is not for an import");
   }
-  const std::string& name = transfer->volumes[0];
-  const auto stage = context.docker.volumes().Stage(
-      name, ContentId(TransferKey(context.host, Sha256Hex(secret)), name));
-  if (!stage.ok()) return stage.status();
+  const std::string& name = transfer.volumes[0];
+  STELE_TRY_ASSIGN(const auto stage,
+                   context.docker.volumes().Stage(
+                       name, ContentId(TransferKey(context.host, Sha256Hex(secret)), name)));
   // Only the first piece creates the file, so that a stage which was removed meanwhile is noticed.
-  const Descriptor file(open((*stage / kArchiveFile).c_str(),
+  const Descriptor file(open((stage / kArchiveFile).c_str(),
                              O_WRONLY | O_CLOEXEC | (offset == 0 ? O_CREAT : 0), 0600));
   if (!file || pwrite(file.get(), bytes.data(), bytes.size(), offset) != std::ssize(bytes)) {
     return SystemError("cannot store the archive");
   }
-  return CheckFreeSpace(*stage);
+  return CheckFreeSpace(stage);
 }
 
 }  // namespace stele::fleet

@@ -5,6 +5,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/client/boot_time.h"
 #include "src/fleet/model/program_versions.h"
 #include "src/fleet/transfer/tar.h"
@@ -27,21 +28,20 @@ bool LacksRepository(const absl::Status& status) {
 
 absl::StatusOr<std::string> Restic::Run(const Strings& arguments, const OnBytes& on_output,
                                         const std::string& directory, int tolerated_code) const {
-  absl::StatusOr<Strings> words = context_.backups.Environment();
-  if (!words.ok()) return words.status();
+  STELE_TRY_ASSIGN(Strings words, context_.backups.Environment());
   // If it outlived the agent, it would finish a snapshot of a volume that is in use again.
-  words->insert(words->begin(), {"setpriv", "--pdeathsig=KILL", "env", "--chdir=" + directory,
-                                 "RESTIC_PROGRESS_FPS=4"});
-  words->insert(words->end(), {"restic", "--cache-dir=" + context_.state_directory + "/restic"});
-  const Strings program = *words;
-  words->insert(words->end(), arguments.begin(), arguments.end());
-  absl::StatusOr<std::string> said = StreamProgram(*words, on_output, tolerated_code);
+  words.insert(words.begin(), {"setpriv", "--pdeathsig=KILL", "env", "--chdir=" + directory,
+                               "RESTIC_PROGRESS_FPS=4"});
+  words.insert(words.end(), {"restic", "--cache-dir=" + context_.state_directory + "/restic"});
+  const Strings program = words;
+  words.insert(words.end(), arguments.begin(), arguments.end());
+  absl::StatusOr<std::string> said = StreamProgram(words, on_output, tolerated_code);
   if (!absl::StrContains(said.status().message(), "already locked")) return said;
   // This removes only the locks of processes that have ended.
   Strings unlock = program;
   unlock.emplace_back("unlock");
   StreamProgram(unlock, [&](std::string_view) { return on_output(""); }).IgnoreError();
-  return StreamProgram(*words, on_output, tolerated_code);
+  return StreamProgram(words, on_output, tolerated_code);
 }
 
 absl::StatusOr<std::string> Restic::OutputOf(const Strings& arguments,
@@ -118,8 +118,8 @@ absl::Status Restic::BackUp(const std::filesystem::path& place, const std::strin
 absl::Status Restic::Restore(const std::string& id, const std::filesystem::path& place) const {
   const std::filesystem::path top = place.string() + "~restored";
   const auto said = Run({"restore", "--no-lock", "--target", top, "--", id}, [&](std::string_view) {
-    const absl::Status space = CheckFreeSpace(place.parent_path());
-    return space.ok() ? progress_("downloading", 0, 0) : space;
+    STELE_TRY(CheckFreeSpace(place.parent_path()));
+    return progress_("downloading", 0, 0);
   });
   if (!said.ok()) return said.status();
   if (absl::StrContains(*said, "ignoring error")) return absl::DataLossError(*said);
@@ -168,11 +168,11 @@ absl::Status Restic::ReadBack(const std::string& id) const {
 }
 
 absl::StatusOr<int64_t> Restic::StoredBytes() const {
-  const auto output =
-      OutputOf({"stats", "--json", "--quiet", "--no-lock", "--mode=raw-data"}, kCheckStep);
-  if (!output.ok()) return output.status();
-  const Json stats = Json::parse(output->substr(std::min(output->size(), output->find('{'))),
-                                 nullptr, /*allow_exceptions=*/false);
+  STELE_TRY_ASSIGN(
+      const auto output,
+      OutputOf({"stats", "--json", "--quiet", "--no-lock", "--mode=raw-data"}, kCheckStep));
+  const Json stats = Json::parse(output.substr(std::min(output.size(), output.find('{'))), nullptr,
+                                 /*allow_exceptions=*/false);
   if (!stats.is_object()) return absl::UnknownError("restic did not print the repository's size");
   return NumberAt(stats, "/total_size");
 }

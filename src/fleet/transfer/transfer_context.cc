@@ -4,6 +4,7 @@
 
 #include "absl/synchronization/notification.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/command/records/client_calls.h"
 #include "src/fleet/engine/other_writers.h"
 #include "src/fleet/model/keys.h"
@@ -26,7 +27,7 @@ absl::Status TransferContext::AwaitAgent(const std::function<bool(Agent&)>& cond
   for (bool holds = false;; absl::SleepFor(absl::Milliseconds(20))) {
     WithAgent([&](Agent& own) { holds = condition(own); });
     if (holds) return absl::OkStatus();
-    if (absl::Status going = progress(step, 0, 0); !going.ok()) return going;
+    STELE_TRY(progress(step, 0, 0));
   }
 }
 
@@ -57,13 +58,12 @@ absl::Status TransferContext::EditRecord(const std::string& volume,
   while (true) {
     const absl::StatusOr<Entry> entry = ReadEntry(client, key);
     if (!entry.ok() || !entry->value) return entry.status();
-    absl::StatusOr<Volume> record = DecodeVolume(host, volume, *entry->value);
-    if (!record.ok()) return record.status();
-    edit(*record);
-    if (Encode(*record) == *entry->value) return absl::OkStatus();
+    STELE_TRY_ASSIGN(Volume record, DecodeVolume(host, volume, *entry->value));
+    edit(record);
+    if (Encode(record) == *entry->value) return absl::OkStatus();
     const absl::StatusOr<Outcome> outcome = CommitTransaction(
         client,
-        {{{key, Guard::Field::kModRevision, entry->mod_revision}}, {{key, Encode(*record)}}});
+        {{{key, Guard::Field::kModRevision, entry->mod_revision}}, {{key, Encode(record)}}});
     if (!outcome.ok() || outcome->succeeded) return outcome.status();
   }
 }

@@ -13,6 +13,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "src/base/descriptor.h"
+#include "src/base/status_macros.h"
 #include "src/command/system/files.h"
 
 namespace stele::fleet {
@@ -55,7 +56,7 @@ absl::Status TreeSender::SendPass(bool is_last) {
   before_ = std::exchange(sent_, {});
   linked_.clear();
   for (const auto& [name, source] : tops_) {
-    if (absl::Status sent = SendEntry(AT_FDCWD, source, name); !sent.ok()) return sent;
+    STELE_TRY(SendEntry(AT_FDCWD, source, name));
   }
   return absl::OkStatus();
 }
@@ -63,7 +64,7 @@ absl::Status TreeSender::SendPass(bool is_last) {
 absl::Status TreeSender::SendEntry(int parent, const std::string& source, const std::string& name) {
   path_.push_back(name);
   const absl::Cleanup leave = [this] { path_.pop_back(); };
-  if (absl::Status going = on_read_(0); !going.ok()) return going;
+  STELE_TRY(on_read_(0));
   // An operator may have made the top a link. Containers can only make those below it.
   const Descriptor handle(
       openat(parent, source.c_str(), O_PATH | O_CLOEXEC | (parent == AT_FDCWD ? 0 : O_NOFOLLOW)));
@@ -112,9 +113,9 @@ absl::Status TreeSender::SendFile(int handle, const struct stat& about) {
   if (!file) return SystemError("cannot read " + Where());
   sent.inode = about.st_ino;
   sent.changed_ns = !is_last_ && MakeChangesVisible(file.get(), about) ? NanosOf(about.st_ctim) : 0;
-  absl::Status status = emit_({known ? Kind::kFile : Kind::kNewFile, path_.back(), about.st_size});
-  if (status.ok()) status = SendBlocks(file.get(), about.st_size, sent.blocks);
-  return status.ok() ? emit_(AttributesOf(file.get(), about)) : status;
+  STELE_TRY(emit_({known ? Kind::kFile : Kind::kNewFile, path_.back(), about.st_size}));
+  STELE_TRY(SendBlocks(file.get(), about.st_size, sent.blocks));
+  return emit_(AttributesOf(file.get(), about));
 }
 
 absl::Status TreeSender::SendBlocks(int file, int64_t size, BlockHashes& blocks) {
@@ -143,9 +144,8 @@ absl::Status TreeSender::SendBlocks(int file, int64_t size, BlockHashes& blocks)
       const BlockHashes::mapped_type both = {hash.low64, hash.high64};
       differs = std::exchange(blocks[offset], both) != both;
     }
-    absl::Status status = differs ? emit_(block) : absl::OkStatus();
-    if (status.ok()) status = on_read_(count);
-    if (!status.ok()) return status;
+    STELE_TRY(differs ? emit_(block) : absl::OkStatus());
+    STELE_TRY(on_read_(count));
   }
   return absl::OkStatus();
 }

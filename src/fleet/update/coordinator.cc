@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/command/records/client_calls.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
@@ -35,7 +36,7 @@ Coordinator::Coordinator(client::Client& client, const reboot::ConnectMember& co
       warn_(std::move(warn)) {}
 
 absl::StatusOr<StoreFacts> Coordinator::Observe(bool with_reboot_facts) {
-  if (absl::Status advanced = AdvanceRollout(); !advanced.ok()) return advanced;
+  STELE_TRY(AdvanceRollout());
   StoreFacts facts;
   const Turn* turn = rollout_ && rollout_->IsActive() ? rollout_->TurnOf(host_.name) : nullptr;
   if (turn != nullptr && turn->state == Turn::State::kUpdating) {
@@ -43,27 +44,24 @@ absl::StatusOr<StoreFacts> Coordinator::Observe(bool with_reboot_facts) {
     facts.order = rollout_->order;
     facts.is_paused = rollout_->state == Rollout::State::kPaused;
   }
-  const absl::StatusOr<reboot::LockState> lock = lock_.Read();
-  if (!lock.ok()) return lock.status();
-  const reboot::Group* group = lock->Find(settings_.group);
+  STELE_TRY_ASSIGN(const reboot::LockState lock, lock_.Read());
+  const reboot::Group* group = lock.Find(settings_.group);
   facts.holds_lock = group != nullptr && group->IsHeldBy(HolderId(host_));
-  const absl::StatusOr<Entry> drain = ReadEntry(client_, DrainKey(host_.name));
-  if (!drain.ok()) return drain.status();
-  facts.drain = DrainOwner(*drain);
+  STELE_TRY_ASSIGN(const Entry drain, ReadEntry(client_, DrainKey(host_.name)));
+  facts.drain = DrainOwner(drain);
   if (with_reboot_facts) {
-    if (absl::Status added = AddRebootFacts(*lock, facts); !added.ok()) return added;
+    STELE_TRY(AddRebootFacts(lock, facts));
   }
   return facts;
 }
 
 absl::Status Coordinator::AdvanceRollout() {
-  const absl::StatusOr<Entry> entry = ReadEntry(client_, RolloutKey(settings_.group));
-  if (!entry.ok()) return entry.status();
+  STELE_TRY_ASSIGN(const Entry entry, ReadEntry(client_, RolloutKey(settings_.group)));
   rollout_.reset();
-  if (!entry->value) return absl::OkStatus();
-  const absl::StatusOr<Rollout> stored = DecodeRollout(*entry->value);
+  if (!entry.value) return absl::OkStatus();
+  const absl::StatusOr<Rollout> stored = DecodeRollout(*entry.value);
   if (!stored.ok()) {
-    WarnOfMalformed(*entry, stored.status());
+    WarnOfMalformed(entry, stored.status());
     return absl::OkStatus();
   }
   rollout_ = *stored;
@@ -71,52 +69,47 @@ absl::Status Coordinator::AdvanceRollout() {
   Sightings hosts;
   for (const Turn& turn : stored->turns) {
     if (!turn.IsUnderWay()) continue;
-    absl::StatusOr<Sighting> sighting = Sight(turn.host);
-    if (!sighting.ok()) return sighting.status();
-    hosts[turn.host] = *std::move(sighting);
+    STELE_TRY_ASSIGN(Sighting sighting, Sight(turn.host));
+    hosts[turn.host] = std::move(sighting);
   }
   const Rollout next = Advance(*stored, hosts, absl::Now());
   if (next == *stored) return absl::OkStatus();
-  const absl::StatusOr<Outcome> outcome =
-      CommitTransaction(client_, {{{entry->key, Guard::Field::kModRevision, entry->mod_revision}},
-                                  {{entry->key, Encode(next)}}});
-  if (!outcome.ok()) return outcome.status();
+  STELE_TRY_ASSIGN(
+      const Outcome outcome,
+      CommitTransaction(client_, {{{entry.key, Guard::Field::kModRevision, entry.mod_revision}},
+                                  {{entry.key, Encode(next)}}}));
   // After a lost race the record that was read stays in use, and the watch brings the next look.
-  if (outcome->succeeded) rollout_ = next;
+  if (outcome.succeeded) rollout_ = next;
   return absl::OkStatus();
 }
 
 absl::StatusOr<Sighting> Coordinator::Sight(const std::string& host) {
-  const absl::StatusOr<Entry> agent = ReadEntry(client_, HostKey(host));
-  if (!agent.ok()) return agent.status();
-  const absl::StatusOr<Entry> entry = ReadEntry(client_, HostReportKey(host));
-  if (!entry.ok()) return entry.status();
-  Sighting sighting = {agent->value.has_value()};
-  if (!entry->value) return sighting;
-  absl::StatusOr<HostReport> report = DecodeHostReport(*entry->value);
+  STELE_TRY_ASSIGN(const Entry agent, ReadEntry(client_, HostKey(host)));
+  STELE_TRY_ASSIGN(const Entry entry, ReadEntry(client_, HostReportKey(host)));
+  Sighting sighting = {agent.value.has_value()};
+  if (!entry.value) return sighting;
+  absl::StatusOr<HostReport> report = DecodeHostReport(*entry.value);
   if (report.ok()) {
     sighting.report = *std::move(report);
   } else {
-    WarnOfMalformed(*entry, report.status());
+    WarnOfMalformed(entry, report.status());
   }
   return sighting;
 }
 
 absl::Status Coordinator::AddRebootFacts(const reboot::LockState& lock, StoreFacts& facts) {
-  const absl::StatusOr<Changes> own = ReadSnapshot(client_, HostPrefix(host_.name));
-  if (!own.ok()) return own.status();
+  STELE_TRY_ASSIGN(const Changes own, ReadSnapshot(client_, HostPrefix(host_.name)));
   FleetState state;
-  state.Apply(*own);
+  state.Apply(own);
   facts.instances = std::ssize(state.malformed_assignments);
   for (const auto& [name, instance] : state.instances) {
     if (instance.assignment && !instance.assignment->finished) ++facts.instances;
   }
-  absl::StatusOr<reboot::Voters> voters = reboot::ListVoters(client_);
-  if (!voters.ok()) return voters.status();
+  STELE_TRY_ASSIGN(reboot::Voters voters, reboot::ListVoters(client_));
   const reboot::Claim claim = OwnClaim();
-  if (reboot::VotersOn(claim, *voters).empty()) return absl::OkStatus();
-  reboot::ProbeVoters(connect_, *voters);
-  if (const auto refusal = reboot::CheckQuorum(lock, claim, *voters)) {
+  if (reboot::VotersOn(claim, voters).empty()) return absl::OkStatus();
+  reboot::ProbeVoters(connect_, voters);
+  if (const auto refusal = reboot::CheckQuorum(lock, claim, voters)) {
     facts.quorum_problem = refusal->message;
   }
   return absl::OkStatus();

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/base/curl/client.h"
 #include "src/base/descriptor.h"
+#include "src/base/status_macros.h"
 
 namespace stele::fleet::update {
 namespace {
@@ -26,9 +27,8 @@ class Fetch {
 
   // OutOfRange: the server cannot continue from the file's end.
   absl::Status Run(const std::string& url) {
-    const auto created = curl::Client::Create();
-    if (!created.ok()) return created.status();
-    curl::Client& client = **created;
+    STELE_TRY_ASSIGN(const auto created, curl::Client::Create());
+    curl::Client& client = *created;
     client.Set(CURLOPT_REDIR_PROTOCOLS_STR, "http,https");
     client.Set(CURLOPT_FOLLOWLOCATION, 1L);
     client.Set(CURLOPT_MAXREDIRS, 10L);

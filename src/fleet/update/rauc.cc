@@ -9,6 +9,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "src/base/status_macros.h"
 #include "src/command/system/program.h"
 #include "src/fleet/model/json_record.h"
 
@@ -100,7 +101,7 @@ absl::StatusOr<Manifest> Rauc::Verify(const std::string& bundle) const {
 
 absl::Status Rauc::Install(const std::string& bundle,
                            const std::function<void(const std::string&)>& on_progress) const {
-  if (absl::Status checked = CheckNoActivation(config_); !checked.ok()) return checked;
+  STELE_TRY(CheckNoActivation(config_));
   std::string last_error;
   const auto on_output = [&](const std::string& text) {
     absl::string_view last;

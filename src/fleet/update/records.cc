@@ -5,6 +5,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/validation.h"
@@ -95,7 +96,7 @@ absl::Status Validate(const Rollout& rollout) {
     return absl::InvalidArgumentError(
         absl::StrCat("the bundle ", Quoted(url), " must be an http:// or https:// URL"));
   }
-  if (absl::Status valid = ValidateVersion(rollout.order.version); !valid.ok()) return valid;
+  STELE_TRY(ValidateVersion(rollout.order.version));
   if (rollout.id.empty() || rollout.attempt > kMaxAttempt) {
     return absl::InvalidArgumentError("a rollout needs an id, and at most 1000000 attempts");
   }
@@ -110,7 +111,7 @@ absl::Status Validate(const Rollout& rollout) {
   }
   std::set<std::string> hosts;
   for (const Turn& turn : rollout.turns) {
-    if (absl::Status valid = ValidateHostName(turn.host); !valid.ok()) return valid;
+    STELE_TRY(ValidateHostName(turn.host));
     if (!hosts.insert(turn.host).second) {
       return absl::InvalidArgumentError(absl::StrCat(turn.host, " has two turns"));
     }
@@ -125,7 +126,7 @@ std::string Encode(const Progress& progress) { return EncodeRecord(progress); }
 absl::StatusOr<Rollout> DecodeRollout(std::string_view text) {
   absl::StatusOr<Rollout> rollout = DecodeRecord<Rollout>(text);
   if (!rollout.ok()) return rollout;
-  if (absl::Status valid = Validate(*rollout); !valid.ok()) return valid;
+  STELE_TRY(Validate(*rollout));
   return rollout;
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/client/boot_time.h"
 #include "src/command/records/client_calls.h"
 #include "src/command/system/program.h"
@@ -109,15 +110,13 @@ absl::StatusOr<Facts> Updater::Observe() {
   // The store comes first, so that a host whose RAUC fails still advances the rollout.
   absl::StatusOr<StoreFacts> store = coordinator_.Observe(NeedsRebootFacts(progress_));
   if (is_system_stale_) {
-    absl::StatusOr<RaucStatus> status = rauc_.Status();
-    if (!status.ok()) return status.status();
-    system_ = *std::move(status);
+    STELE_TRY_ASSIGN(RaucStatus status, rauc_.Status());
+    system_ = std::move(status);
     is_system_stale_ = false;
   }
-  const absl::StatusOr<std::string> boot_id = ReadBootId();
-  if (!boot_id.ok()) return boot_id.status();
+  STELE_TRY_ASSIGN(const std::string boot_id, ReadBootId());
   health_ = NeedsHealth(progress_, system_->slots) || IsSoaking() ? Brief(HealthProblem()) : "";
-  Facts facts = {.boot_id = *boot_id,
+  Facts facts = {.boot_id = boot_id,
                  .uptime = client::BootTime(),
                  .version = options_.settings.running_version,
                  .slots = system_->slots,
@@ -168,8 +167,8 @@ absl::Status Updater::Perform(Action action) {
       return rauc_.Mark("active", progress_.new_slot);
     case Action::kRevert: {
       is_system_stale_ = true;
-      const absl::Status marked = rauc_.Mark("active", progress_.good_slot);
-      return marked.ok() ? rauc_.Mark("bad", progress_.new_slot) : marked;
+      STELE_TRY(rauc_.Mark("active", progress_.good_slot));
+      return rauc_.Mark("bad", progress_.new_slot);
     }
     case Action::kMarkGood:
     case Action::kKeep: {
@@ -211,11 +210,9 @@ absl::Status Updater::DownloadBundle() {
 
 absl::Status Updater::InstallBundle() {
   Report("verifying the signature");
-  const absl::StatusOr<Manifest> manifest = rauc_.Verify(bundle_path_);
-  if (!manifest.ok()) return manifest.status();
-  absl::Status allowed = CheckManifest(*manifest, progress_.order, system_->compatible,
-                                       options_.settings.running_version);
-  if (!allowed.ok()) return allowed;
+  STELE_TRY_ASSIGN(const Manifest manifest, rauc_.Verify(bundle_path_));
+  STELE_TRY(CheckManifest(manifest, progress_.order, system_->compatible,
+                          options_.settings.running_version));
   return rauc_.Install(bundle_path_, [this](const std::string& line) { Report(line); });
 }
 

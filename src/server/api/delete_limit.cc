@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/storage/mvcc/key_interval.h"
 
 namespace stele::server {
@@ -105,8 +106,7 @@ absl::Status RunCheck(const storage::ReadView& view, Check check, std::uint64_t 
 absl::Status RunChecks(const storage::ReadView& view, const DeleteLimits& limits,
                        const stelepb::Command& command, std::uint64_t read_max) {
   for (Check& check : ChecksOf(limits, command)) {
-    absl::Status status = RunCheck(view, std::move(check), read_max);
-    if (!status.ok()) return status;
+    STELE_TRY(RunCheck(view, std::move(check), read_max));
   }
   return absl::OkStatus();
 }

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "src/base/status_macros.h"
 #include "src/server/rpc/queue_keys.h"
 
 namespace stele::server {
@@ -53,8 +54,7 @@ absl::Status ListFolder(const storage::ReadView& view, const stelepb::ListFolder
   for (std::int64_t run = 1;;) {
     etcdserverpb::RangeResponse keys;
     bool has_more = false;
-    absl::Status status = view.RangePage(rest, run, kFolderPageBytes, &keys, &has_more);
-    if (!status.ok()) return status;
+    STELE_TRY(view.RangePage(rest, run, kFolderPageBytes, &keys, &has_more));
     run = std::min(2 * run, limit);
     for (mvccpb::KeyValue& kv : *keys.mutable_kvs()) {
       if (response->entries_size() >= limit || bytes >= kFolderPageBytes) {

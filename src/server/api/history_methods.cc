@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "proto/stele.pb.h"
+#include "src/base/status_macros.h"
 #include "src/server/api/archive_port.h"
 #include "src/server/api/folders.h"
 #include "src/server/api/large_answers.h"
@@ -87,7 +88,7 @@ void AddHistoryMethods(const ClientPorts& ports, ArchivePort* archive, MethodRow
   AddSlowRead<etcdserverpb::RangeRequest, etcdserverpb::RangeResponse>(
       "/stelepb.Stele/RangeArchive", ports, rows,
       [archive](const storage::ReadView& view, const auto& request, auto* response) {
-        if (absl::Status invalid = ValidateRange(request); !invalid.ok()) return invalid;
+        STELE_TRY(ValidateRange(request));
         return archive == nullptr ? view.Range(request, response)
                                   : archive->Range(view, request, response);
       });

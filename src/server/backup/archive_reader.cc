@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/base/archive_wait.h"
+#include "src/base/status_macros.h"
 #include "src/server/backup/backup_settings.h"
 #include "src/server/backup/check_method.h"
 #include "src/server/backup/leader_source.h"
@@ -93,13 +94,12 @@ absl::Status CheckDrillStaysAway(const BackupSettings& settings,
   absl::Status refusal = absl::FailedPreconditionError(
       "this cluster was restored with --drill, and must not write to production's URL");
   if (std::ranges::count(settings.restored.forbidden_urls(), config.url()) > 0) return refusal;
-  const absl::StatusOr<archive::Location> location = archive::OpenLocation(config, access);
-  if (!location.ok()) return location.status();
+  STELE_TRY_ASSIGN(const archive::Location location, archive::OpenLocation(config, access));
   // The storage is new, or the check that follows reports its failure.
-  if (!archive::ReadMarker(location->storage.get(), /*creates=*/false).ok()) {
+  if (!archive::ReadMarker(location.storage.get(), /*creates=*/false).ok()) {
     return absl::OkStatus();
   }
-  const absl::StatusOr<archive::Lineage> lineage = archive::Lineage::Read(*location);
+  const absl::StatusOr<archive::Lineage> lineage = archive::Lineage::Read(location);
   if (!lineage.ok()) return absl::FailedPreconditionError(lineage.status().message());
   for (const auto& [id, origin] : lineage->origins) {
     if (id == settings.restored.archive_id() ||
@@ -145,10 +145,10 @@ absl::Status ArchiveReader::ListChanges(const storage::ReadView& live,
   const std::int64_t newest = NewestAsked(request);
   Reader::View past;
   if (request.use_archive() && newest <= live.compact_revision() && has_older(live)) {
-    absl::StatusOr<Reader::View> found = Find(
-        {{archive::Point::Kind::kRevision, std::max(newest, oldest + 1)}, /*lists_changes=*/true});
-    if (!found.ok()) return found.status();
-    past = *std::move(found);
+    STELE_TRY_ASSIGN(Reader::View found,
+                     Find({{archive::Point::Kind::kRevision, std::max(newest, oldest + 1)},
+                           /*lists_changes=*/true}));
+    past = std::move(found);
     if (past->current_revision() < newest) {
       return ListGap(live, request, past->current_revision(), response);
     }
@@ -204,10 +204,9 @@ absl::Status ArchiveReader::Range(const storage::ReadView& live,
   Reader::View past;
   if (request.revision() > 0 && request.revision() < live.compact_revision() &&
       OldestArchived(live) > 0) {
-    absl::StatusOr<Reader::View> found =
-        Find({{archive::Point::Kind::kRevision, request.revision()}});
-    if (!found.ok()) return found.status();
-    past = *std::move(found);
+    STELE_TRY_ASSIGN(Reader::View found,
+                     Find({{archive::Point::Kind::kRevision, request.revision()}}));
+    past = std::move(found);
   }
   std::string bytes;
   absl::Status status = (past == nullptr ? live : *past)
@@ -227,9 +226,8 @@ absl::StatusOr<stelepb::CheckBackupResponse> ArchiveReader::Check(
     return is_stopping_ || member_.host->Now() > until;
   };
   if (config.ParseFromString(request.config())) {
-    const absl::Status allowed = CheckDrillStaysAway(BackupSettings::Of(*view), config,
-                                                     {.attempts = 2, .is_cancelled = is_cancelled});
-    if (!allowed.ok()) return allowed;
+    STELE_TRY(CheckDrillStaysAway(BackupSettings::Of(*view), config,
+                                  {.attempts = 2, .is_cancelled = is_cancelled}));
   }
   absl::StatusOr<stelepb::CheckBackupResponse> response =
       CheckBackup(request, member_.data_dir, is_cancelled);

@@ -9,6 +9,7 @@
 #include "proto/stele.pb.h"
 #include "spdlog/spdlog.h"
 #include "src/base/backup_url.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/server/backup/leader_source.h"
 #include "src/storage/archive/losses.h"
@@ -214,14 +215,14 @@ bool Archiver::Lead(const BackupSettings& settings, StorePlace* place) {
   std::optional<archive::Uploader> uploader;
   const auto step = [&](bool hurries) -> absl::StatusOr<bool> {
     if (!uploader) {
-      absl::StatusOr<archive::Location> location = member_.open_location(
-          *settings.config,
-          {.is_cancelled = is_over, .data_dir = member_.data_dir, .hides_cold_objects = true});
-      if (!location.ok()) return location.status();
+      STELE_TRY_ASSIGN(archive::Location location,
+                       member_.open_location(*settings.config, {.is_cancelled = is_over,
+                                                                .data_dir = member_.data_dir,
+                                                                .hides_cold_objects = true}));
       RememberKey(settings.progress.key_file());
       RememberKey(settings.config->key_file());
       uploader.emplace(
-          &source, &process_, *std::move(location),
+          &source, &process_, std::move(location),
           archive::Uploader::Settings{
               *settings.config, settings.progress,
               settings.is_newly_restored ? std::optional(settings.restored) : std::nullopt});

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "src/base/sha256.h"
+#include "src/base/status_macros.h"
 #include "src/storage/archive/archive.h"
 #include "src/storage/archive/directory_storage.h"
 #include "src/storage/archive/location.h"
@@ -29,10 +30,11 @@ absl::StatusOr<stelepb::CheckBackupResponse> CheckBackup(const stelepb::CheckBac
   if (!config.ParseFromString(request.config())) {
     return absl::InvalidArgumentError("stele: config is not a BackupConfig");
   }
-  if (absl::Status valid = archive::Normalize(&config); !valid.ok()) return valid;
-  const absl::StatusOr<archive::Location> location = archive::OpenLocation(
-      config, {.attempts = 2, .is_cancelled = std::move(is_cancelled), .data_dir = data_dir});
-  if (!location.ok()) return location.status();
+  STELE_TRY(archive::Normalize(&config));
+  STELE_TRY_ASSIGN(
+      const archive::Location location,
+      archive::OpenLocation(
+          config, {.attempts = 2, .is_cancelled = std::move(is_cancelled), .data_dir = data_dir}));
   const std::string directory = archive::DirectoryOf(config);
   if (!directory.empty()) {
     if (IsInside(directory, data_dir)) {
@@ -43,18 +45,18 @@ absl::StatusOr<stelepb::CheckBackupResponse> CheckBackup(const stelepb::CheckBac
   }
   stelepb::CheckBackupResponse response;
   const absl::StatusOr<std::string> marker =
-      archive::ReadMarker(location->storage.get(), request.creates());
+      archive::ReadMarker(location.storage.get(), request.creates());
   if (absl::IsNotFound(marker.status()) && !request.creates()) return response;
   const absl::StatusOr<bool> deletes =
-      marker.ok() ? archive::Probe(location->storage.get()) : marker.status();
+      marker.ok() ? archive::Probe(location.storage.get()) : marker.status();
   // Unavailable would make the client try another member.
   if (!deletes.ok()) return absl::FailedPreconditionError(deletes.status().message());
-  const absl::StatusOr<std::vector<std::string>> archives = archive::ListArchives(*location);
+  const absl::StatusOr<std::vector<std::string>> archives = archive::ListArchives(location);
   if (!archives.ok()) return absl::FailedPreconditionError(archives.status().message());
   response.set_has_archives(!archives->empty());
   response.set_cannot_delete(!*deletes);
   response.set_marker(Sha256Of(*marker));
-  if (location->key) response.set_key_id(location->key->id());
+  if (location.key) response.set_key_id(location.key->id());
   response.set_shares_disk(archive::AreOnOneFileSystem(directory, data_dir));
   return response;
 }

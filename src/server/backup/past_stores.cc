@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "spdlog/spdlog.h"
 #include "src/base/archive_wait.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/server/backup/backup_settings.h"
 #include "src/server/backup/leader_source.h"
@@ -172,37 +173,32 @@ absl::StatusOr<Reader::View> PastStores::Prepare(const Question& question) {
   const archive::Archive archive(*std::move(location), settings.progress.archive_id());
   // The WAL may release these entries once they are uploaded, so they are read before the listing.
   std::optional<archive::SegmentContent> tail = OwnLogAfter(settings.progress.index());
-  absl::StatusOr<archive::Catalog> catalog = archive.List();
-  if (!catalog.ok()) return catalog.status();
-  const absl::StatusOr<archive::Lineage> lineage = archive::Lineage::Read(archive.location());
-  if (!lineage.ok()) return lineage.status();
-  const std::uint64_t archived = catalog->Newest().index;
+  STELE_TRY_ASSIGN(archive::Catalog catalog, archive.List());
+  STELE_TRY_ASSIGN(const archive::Lineage lineage, archive::Lineage::Read(archive.location()));
+  const std::uint64_t archived = catalog.Newest().index;
   if (archived < settings.progress.index()) tail.reset();
   if (tail) {
     std::erase_if(tail->entries,
                   [archived](const raft::Entry& each) { return each.id.index.value <= archived; });
     tail->closed_ms = member_.host->UnixMilliseconds();
   }
-  archive::ArchiveChain line({archive, *std::move(catalog)}, *lineage);
-  const absl::StatusOr<archive::ReplayPlan> plan =
-      PlanFor(question, &line, tail ? &*tail : nullptr);
-  if (!plan.ok()) return plan.status();
-  const absl::StatusOr<std::shared_ptr<Store>> store = StoreAt(*plan);
-  if (!store.ok()) return store.status();
-  archive::Replay* const replay = (*store)->replay.get();
-  absl::Status status = replay->AdvanceTo(plan->point, plan->from->catalog);
-  if (absl::IsOutOfRange(status) && tail && plan->from == &line.newest()) {
-    const absl::StatusOr<bool> is_reached = replay->Apply(*tail, plan->point);
+  archive::ArchiveChain line({archive, std::move(catalog)}, lineage);
+  STELE_TRY_ASSIGN(const archive::ReplayPlan plan,
+                   PlanFor(question, &line, tail ? &*tail : nullptr));
+  STELE_TRY_ASSIGN(const std::shared_ptr<Store> store, StoreAt(plan));
+  archive::Replay* const replay = store->replay.get();
+  absl::Status status = replay->AdvanceTo(plan.point, plan.from->catalog);
+  if (absl::IsOutOfRange(status) && tail && plan.from == &line.newest()) {
+    const absl::StatusOr<bool> is_reached = replay->Apply(*tail, plan.point);
     if (is_reached.value_or(true)) status = is_reached.status();
   }
   const absl::StatusOr<Reader::View> view = status.ok() ? replay->UncompactedView() : status;
   if (!view.ok()) {
-    if (!absl::IsCancelled(status)) stores_.remove(*store);
+    if (!absl::IsCancelled(status)) stores_.remove(store);
     return view.status();
   }
   // The view must go before its store.
-  const auto held =
-      std::make_shared<std::pair<std::shared_ptr<Store>, Reader::View>>(*store, *view);
+  const auto held = std::make_shared<std::pair<std::shared_ptr<Store>, Reader::View>>(store, *view);
   return Reader::View(held, view->get());
 }
 
@@ -229,10 +225,10 @@ absl::StatusOr<std::shared_ptr<PastStores::Store>> PastStores::StoreAt(
   auto store = std::make_shared<Store>(
       member_.disk->files(),
       absl::StrCat(member_.store_dir, "/past-", absl::Hex(member_.host->RandomBits())));
-  auto replay = archive::Replay::Open(archive, plan.starts, member_.disk, store->dir, options);
-  if (!replay.ok()) return replay.status();
+  STELE_TRY_ASSIGN(auto replay,
+                   archive::Replay::Open(archive, plan.starts, member_.disk, store->dir, options));
   store->archive_id = archive.id();
-  store->replay = *std::move(replay);
+  store->replay = std::move(replay);
   stores_.push_front(store);
   return store;
 }

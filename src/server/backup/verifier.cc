@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "spdlog/spdlog.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/storage/archive/pace.h"
 
@@ -115,10 +116,10 @@ absl::Status Verifier::CheckAccess(const BackupSettings& settings,
   }
   if (!status.ok() || leads) return status;
   if (lists) {
-    const auto catalog =
-        archive::Archive(location, settings.progress.archive_id()).List("checkpoints/");
-    if (!catalog.ok()) return catalog.status();
-    if (catalog->checkpoints.empty()) {
+    STELE_TRY_ASSIGN(
+        const auto catalog,
+        archive::Archive(location, settings.progress.archive_id()).List("checkpoints/"));
+    if (catalog.checkpoints.empty()) {
       return absl::UnavailableError(
           "it does not see the leader's archive; all members need the same storage");
     }

@@ -5,6 +5,7 @@
 
 #include "proto/cluster.pb.h"
 #include "src/base/pki/setting_names.h"
+#include "src/base/status_macros.h"
 #include "src/server/enrolment/initial_auth.h"
 
 namespace stele::server {
@@ -34,21 +35,17 @@ bool IsAdoptionUnfinished(const storage::ReadView& view) {
 }
 
 absl::StatusOr<bool> AdvanceAdoption(const BlockingReplica& replica) {
-  const absl::StatusOr<Reader::View> view = replica.Read();
-  if (!view.ok()) return view.status();
-  StoredAdoption stored(**view);
+  STELE_TRY_ASSIGN(const Reader::View view, replica.Read());
+  StoredAdoption stored(*view);
   if (stored.record.is_finished()) return true;
   const bool is_noted = stored.Has(replica.facts->member_id());
   if (!is_noted) stored.record.add_members(replica.facts->member_id());
   const bool have_all = std::ranges::all_of(
-      (*view)->Members(), [&stored](const auto& member) { return stored.Has(member.id()); });
+      view->Members(), [&stored](const auto& member) { return stored.Has(member.id()); });
   if (is_noted && !have_all) return false;
   stored.record.set_is_finished(have_all);
-  absl::Status status = have_all ? EnableAuth(replica, "") : absl::OkStatus();
-  if (status.ok()) {
-    status = replica.Put(pki::kAdoptionSetting, stored.record.SerializeAsString(), stored.version);
-  }
-  if (!status.ok()) return status;
+  STELE_TRY(have_all ? EnableAuth(replica, "") : absl::OkStatus());
+  STELE_TRY(replica.Put(pki::kAdoptionSetting, stored.record.SerializeAsString(), stored.version));
   return have_all;
 }
 
@@ -63,8 +60,8 @@ absl::Status LeaveAdoption(const BlockingReplica& replica) {
     }
   }
   if (next.members().empty()) {
-    const absl::Status status = replica.Remove(pki::kAuthoritiesSetting);
-    return status.ok() ? replica.Remove(pki::kAdoptionSetting) : status;
+    STELE_TRY(replica.Remove(pki::kAuthoritiesSetting));
+    return replica.Remove(pki::kAdoptionSetting);
   }
   if (next.members_size() == stored.record.members_size()) return absl::OkStatus();
   return replica.Put(pki::kAdoptionSetting, next.SerializeAsString(), stored.version);

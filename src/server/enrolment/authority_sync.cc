@@ -8,6 +8,7 @@
 #include "spdlog/spdlog.h"
 #include "src/base/monotonic_time.h"
 #include "src/base/pki/setting_names.h"
+#include "src/base/status_macros.h"
 #include "src/server/enrolment/rotation.h"
 #include "src/server/recovery/join_plan.h"
 #include "src/storage/member/identity.h"
@@ -47,8 +48,8 @@ bool AuthoritySync::IsLeader() const {
 
 absl::Status AuthoritySync::Run() {
   const Reader::View local = replica_.reader->Serializable();
-  if (absl::Status status = FollowRevocations(*local); !status.ok()) return status;
-  if (absl::Status status = FollowMembers(*local); !status.ok()) return status;
+  STELE_TRY(FollowRevocations(*local));
+  STELE_TRY(FollowMembers(*local));
   const pki::Registry known = pki::Registry::Of(local->Settings(pki::kAuthoritiesSetting));
   const bool leader_has_work =
       known.authorities.step() != Authorities::STABLE || MonotonicNow() >= next_cleanup_;
@@ -57,20 +58,19 @@ absl::Status AuthoritySync::Run() {
     return absl::OkStatus();
   }
   // A member that replays old entries must not return to old CAs.
-  const absl::StatusOr<Reader::View> view = replica_.Read();
-  if (!view.ok()) return view.status();
-  const pki::Registry registry = pki::Registry::Of((*view)->Settings("pki/"));
+  STELE_TRY_ASSIGN(const Reader::View view, replica_.Read());
+  const pki::Registry registry = pki::Registry::Of(view->Settings("pki/"));
   if (registry.authorities.cluster_id() != replica_.facts->cluster_id()) return Publish(registry);
   absl::Status status = Adopt(registry);
   if (!IsLeader()) return status;
   if (status.ok() || absl::IsNotFound(status)) {
-    const RotationMove move = PlanRotation(registry, (*view)->Members(), status.ok(), absl::Now());
+    const RotationMove move = PlanRotation(registry, view->Members(), status.ok(), absl::Now());
     if (move == RotationMove::kMakeNextAuthority) return MakeNextAuthority(registry);
     if (move == RotationMove::kWait) step_ready_since_ = absl::InfiniteFuture();
     if (move == RotationMove::kNextStep) status = TakeNextStep(registry);
   }
   if (status.ok() && MonotonicNow() >= next_cleanup_) {
-    status = RemoveStale(registry, **view);
+    status = RemoveStale(registry, *view);
     if (status.ok()) next_cleanup_ = MonotonicNow() + kCleanupInterval;
   }
   return status;
@@ -103,10 +103,9 @@ absl::Status AuthoritySync::FollowMembers(const storage::ReadView& view) {
 absl::Status AuthoritySync::FollowRevocations(const storage::ReadView& view) {
   pki::Revocations revoked = pki::Registry::Of(view.Settings(pki::kRevocationsPrefix)).revoked;
   if (revoked == revoked_ && !root_certificate_id_.empty()) return absl::OkStatus();
-  const absl::StatusOr<std::string> id = member_.FollowRevocations(revoked);
-  if (!id.ok()) return id.status();
+  STELE_TRY_ASSIGN(const std::string id, member_.FollowRevocations(revoked));
   revoked_ = std::move(revoked);
-  if (std::exchange(root_certificate_id_, *id) != *id) confirmed_version_ = 0;
+  if (std::exchange(root_certificate_id_, id) != id) confirmed_version_ = 0;
   return absl::OkStatus();
 }
 
@@ -228,7 +227,7 @@ absl::Status AuthoritySync::RemoveStale(const pki::Registry& registry,
     }
   }
   for (const std::string& name : stale) {
-    if (absl::Status status = replica_.Remove(name); !status.ok()) return status;
+    STELE_TRY(replica_.Remove(name));
   }
   return absl::OkStatus();
 }

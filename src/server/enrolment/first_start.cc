@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "src/base/status_macros.h"
 #include "src/server/enrolment/used_directory.h"
 #include "src/server/recovery/join_plan.h"
 #include "src/server/start/obstacle.h"
@@ -24,7 +25,7 @@ absl::Status CheckIsNotLeftFromFirstStart(storage::FileSystem* fs, const Options
     return absl::OkStatus();
   }
   UsedDirectory directory(options.data_dir);
-  if (absl::Status locked = directory.Lock(); !locked.ok()) return locked;
+  STELE_TRY(directory.Lock());
   const absl::StatusOr<bool> has_data = directory.HasData();
   if (!has_data.ok() || LacksMemberData(options.data_dir)) return has_data.status();
   const StartPlan plan =

@@ -3,6 +3,7 @@
 #include "spdlog/spdlog.h"
 #include "src/base/pki/setting_names.h"
 #include "src/base/prefix.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/text_file.h"
 #include "src/server/auth/password.h"
 
@@ -25,9 +26,8 @@ stelepb::Command ReplacePassword(const authpb::User& user, const std::string& pa
 
 absl::Status AddUserWithRole(const BlockingReplica& replica, const std::string& user,
                              const std::string& password_hash, const std::string& role) {
-  const absl::StatusOr<Reader::View> view = replica.Read();
-  if (!view.ok()) return view.status();
-  const authpb::User* const known = (*view)->auth().FindUser(user);
+  STELE_TRY_ASSIGN(const Reader::View view, replica.Read());
+  const authpb::User* const known = view->auth().FindUser(user);
   if (known != nullptr && storage::AuthState::HasRole(*known, role)) return absl::OkStatus();
   stelepb::Command command;
   if (known == nullptr) {
@@ -35,7 +35,7 @@ absl::Status AddUserWithRole(const BlockingReplica& replica, const std::string& 
     added->set_name(user);
     added->set_password(password_hash);
     added->mutable_options()->set_no_password(password_hash.empty());
-    if (absl::Status status = replica.Propose(command); !status.ok()) return status;
+    STELE_TRY(replica.Propose(command));
   }
   command.mutable_auth()->mutable_user_grant_role()->set_user(user);
   command.mutable_auth()->mutable_user_grant_role()->set_role(role);
@@ -43,17 +43,16 @@ absl::Status AddUserWithRole(const BlockingReplica& replica, const std::string& 
 }
 
 absl::Status EnableAuth(const BlockingReplica& replica, const std::string& password_hash) {
-  const absl::StatusOr<Reader::View> view = replica.Read();
-  if (!view.ok()) return view.status();
-  if (!(*view)->auth().enabled()) {
+  STELE_TRY_ASSIGN(const Reader::View view, replica.Read());
+  if (!view->auth().enabled()) {
     const std::string root(storage::kRootName);
     stelepb::Command role;
     role.mutable_auth()->mutable_role_add()->set_name(root);
     stelepb::Command enable;
     enable.mutable_auth()->mutable_enable();
     absl::Status status;
-    if ((*view)->auth().FindRole(root) == nullptr) status = replica.Propose(role);
-    const authpb::User* const known = (*view)->auth().FindUser(root);
+    if (view->auth().FindRole(root) == nullptr) status = replica.Propose(role);
+    const authpb::User* const known = view->auth().FindUser(root);
     if (status.ok() && known != nullptr && !password_hash.empty()) {
       status = replica.Propose(ReplacePassword(*known, password_hash));
     }
@@ -61,7 +60,7 @@ absl::Status EnableAuth(const BlockingReplica& replica, const std::string& passw
     if (status.ok()) status = replica.Propose(enable);
     if (!status.ok()) return status;
   }
-  if (FindSetting(**view, pki::kAuthInitializedSetting)) return absl::OkStatus();
+  if (FindSetting(*view, pki::kAuthInitializedSetting)) return absl::OkStatus();
   return replica.Put(pki::kAuthInitializedSetting, "");
 }
 

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/base/pki/authorities.h"
 #include "src/base/prefix.h"
+#include "src/base/status_macros.h"
 #include "src/server/enrolment/join_service.h"
 #include "src/server/peer/call_once.h"
 #include "src/server/peer/peer_dialer.h"
@@ -25,13 +26,12 @@ absl::StatusOr<stelepb::JoinResponse> AskJoinPort(const std::string& url,
                             .authorities = {"--join", ca_file},
                             .trusts_anybody = ca_file.empty(),
                             .server_name = pki::kMemberHostName};
-  const auto tls = TlsLayer::Open(policy, TlsRole::kDialer);
-  if (!tls.ok()) return tls.status();
-  const auto bytes = CallOnce(PeerDialer(*tls, std::size_t{1} << 20U).To(url), kJoinPath,
-                              request.SerializeAsString(), kJoinCallTimeout);
-  if (!bytes.ok()) return bytes.status();
+  STELE_TRY_ASSIGN(const auto tls, TlsLayer::Open(policy, TlsRole::kDialer));
+  STELE_TRY_ASSIGN(const auto bytes,
+                   CallOnce(PeerDialer(tls, std::size_t{1} << 20U).To(url), kJoinPath,
+                            request.SerializeAsString(), kJoinCallTimeout));
   stelepb::JoinResponse response;
-  if (!response.ParseFromString(*bytes)) return absl::UnavailableError("malformed response");
+  if (!response.ParseFromString(bytes)) return absl::UnavailableError("malformed response");
   return response;
 }
 
@@ -66,21 +66,20 @@ FrontOptions JoinFrontOptions(const std::string& listen_address, std::shared_ptr
 
 absl::Status EmptyHostPort::Start(const std::string& listen_address, const std::string& directory,
                                   HttpRoutes* routes) {
-  const auto files = ProvideSelfSigned(directory, {pki::kMemberHostName}, pki::kAuthorityLifetime);
-  if (!files.ok()) return files.status();
-  auto tls = TlsLayer::Open({.name = "join port",
-                             .certificate = {"--join", files->certificate},
-                             .key = {"--join", files->key},
-                             .endpoint = "join"},
-                            TlsRole::kListener);
-  if (!tls.ok()) return tls.status();
+  STELE_TRY_ASSIGN(const auto files,
+                   ProvideSelfSigned(directory, {pki::kMemberHostName}, pki::kAuthorityLifetime));
+  STELE_TRY_ASSIGN(auto tls, TlsLayer::Open({.name = "join port",
+                                             .certificate = {"--join", files.certificate},
+                                             .key = {"--join", files.key},
+                                             .endpoint = "join"},
+                                            TlsRole::kListener));
   Method row;
   row.path = kJoinPath;
   row.on_request = [](const std::shared_ptr<Call>& call, std::string_view /*request*/) {
     call->Finish(absl::UnavailableError(kHostIsEmpty));
   };
   methods_.Add(std::move(row));
-  front_ = std::make_unique<Front>(JoinFrontOptions(listen_address, *std::move(tls)));
+  front_ = std::make_unique<Front>(JoinFrontOptions(listen_address, std::move(tls)));
   return Prefix("--advertise: the join port: ", front_->Start(&methods_, routes));
 }
 

@@ -10,6 +10,7 @@
 #include "src/base/pki/authorities.h"
 #include "src/base/pki/setting_names.h"
 #include "src/base/pki/token.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/time_text.h"
 #include "src/server/enrolment/initial_auth.h"
 #include "src/storage/state_machine/apply_rules.h"
@@ -98,11 +99,10 @@ absl::StatusOr<stelepb::JoinResponse> JoinService::Answer(const JoinRequest& req
     *response.mutable_authorities() = state.authorities();
     return response;
   }
-  const absl::StatusOr<std::string> key_id = pki::KeyIdOfRequest(request.signing_request());
-  if (!key_id.ok()) return key_id.status();
+  STELE_TRY_ASSIGN(const std::string key_id, pki::KeyIdOfRequest(request.signing_request()));
   const absl::StatusOr<Reader::View> view = replica_.Read();
   if (!view.ok()) return Transient(view.status());
-  const Caller caller{request, *key_id, *view,
+  const Caller caller{request, key_id, *view,
                       pki::Registry::Of((*view)->Settings(pki::kAuthoritiesSetting)).authorities};
   const stelepb::AuthorityKeys* const keys = KeysOf(state, caller.authorities.current());
   if (keys == nullptr) return absl::UnavailableError("this member lacks the CA's keys");
@@ -145,7 +145,7 @@ absl::Status JoinService::EnrolAgent(const Caller& caller) const {
   if (absl::IsPermissionDenied(id.status())) return id.status();
   // An agent that joins again keeps its ID and its user, whichever key it has by now.
   const std::string own_id = id.value_or(caller.key_id);
-  if (absl::Status status = UseToken(caller, own_id); !status.ok()) return status;
+  STELE_TRY(UseToken(caller, own_id));
   stelepb::ClientRecord record;
   if (own_id != caller.key_id) record.set_key_id(caller.key_id);
   record.set_user(AgentUser(caller.request.name(), own_id));
@@ -192,8 +192,8 @@ absl::StatusOr<std::string> JoinService::Renew(const Caller& caller) const {
   if (facts.ok() && facts->key_id == caller.key_id && facts->name == record.user() &&
       pki::IsSignedBy(in_use, signer.client_certificate()) &&
       !pki::IsDue(*facts, now, kClientRenewalShare)) {
-    const absl::Status noted = NoteInUse(caller, *id, *facts);
-    return noted.ok() ? absl::StatusOr<std::string>("") : noted;
+    STELE_TRY(NoteInUse(caller, *id, *facts));
+    return absl::StatusOr<std::string>("");
   }
   const stelepb::Enrolment state = member_.state();
   const stelepb::AuthorityKeys* const keys = KeysOf(state, signer);

@@ -12,6 +12,7 @@
 #include "src/base/pki/key_pair.h"
 #include "src/base/pki/private_file.h"
 #include "src/base/prefix.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/time_text.h"
 
 namespace stele::server {
@@ -29,10 +30,9 @@ double RenewalShareOf(const std::string& certificate) {
 
 absl::StatusOr<stelepb::Enrolment> ReadEnrolment(const std::string& directory) {
   const std::string path = directory + "/state";
-  const absl::StatusOr<std::string> bytes = pki::ReadPrivateFile(path);
-  if (!bytes.ok()) return bytes.status();
+  STELE_TRY_ASSIGN(const std::string bytes, pki::ReadPrivateFile(path));
   stelepb::Enrolment state;
-  const bool is_parsed = state.ParseFromString(*bytes);
+  const bool is_parsed = state.ParseFromString(bytes);
   if (is_parsed && state.format() > kEnrolmentFormat) {
     return absl::FailedPreconditionError(path + ": was written by a newer release of Stele");
   }
@@ -60,10 +60,9 @@ MemberPki::MemberPki(std::string directory, pki::Address address,
 absl::StatusOr<std::unique_ptr<MemberPki>> MemberPki::Open(Host* host, std::string directory,
                                                            stelepb::Enrolment state,
                                                            std::vector<std::string> more_hosts) {
-  const absl::StatusOr<pki::Address> address = pki::ParseAddress(state.address());
-  if (!address.ok()) return address.status();
+  STELE_TRY_ASSIGN(const pki::Address address, pki::ParseAddress(state.address()));
   std::unique_ptr<MemberPki> member(
-      new MemberPki(std::move(directory), *address, std::move(more_hosts)));
+      new MemberPki(std::move(directory), address, std::move(more_hosts)));
   state.set_format(kEnrolmentFormat);
   const absl::Status status = member->Update([&state](stelepb::Enrolment* own) { *own = state; });
   if (!status.ok()) return status;
@@ -85,8 +84,7 @@ absl::Status MemberPki::Update(absl::FunctionRef<void(stelepb::Enrolment*)> chan
   const std::lock_guard lock(mutex_);
   stelepb::Enrolment next = state_;
   change(&next);
-  absl::Status status = pki::WritePrivateFile(directory_ + "/state", next.SerializeAsString());
-  if (!status.ok()) return status;
+  STELE_TRY(pki::WritePrivateFile(directory_ + "/state", next.SerializeAsString()));
   state_ = std::move(next);
   return WriteFiles();
 }
@@ -94,7 +92,7 @@ absl::Status MemberPki::Update(absl::FunctionRef<void(stelepb::Enrolment*)> chan
 absl::StatusOr<std::string> MemberPki::FollowRevocations(pki::Revocations revoked) {
   const std::lock_guard lock(mutex_);
   revoked_ = std::move(revoked);
-  if (absl::Status status = WriteFiles(); !status.ok()) return status;
+  STELE_TRY(WriteFiles());
   const pki::ClientFiles root{directory_ + "/root"};
   const auto facts = pki::Describe(pki::ReadPrivateFile(root.certificate()).value_or(""));
   if (!facts.ok()) return Prefix(root.certificate() + ": ", facts.status());
@@ -129,14 +127,13 @@ absl::Status MemberPki::WriteFiles() const {
 absl::Status MemberPki::Renew(const std::string& stem, const stelepb::Authority& authority,
                               pki::Subject subject) const {
   const std::string path = fmt::format("{}/{}.crt", directory_, stem);
-  const absl::StatusOr<pki::KeyPair> pair = pki::ReadKeyPair(directory_ + "/" + stem);
-  if (!pair.ok()) return pair.status();
+  STELE_TRY_ASSIGN(const pki::KeyPair pair, pki::ReadKeyPair(directory_ + "/" + stem));
   const stelepb::AuthorityKeys* const keys = KeysOf(state_, authority);
   if (keys == nullptr) return absl::FailedPreconditionError(path + ": the CA's key is missing");
   const pki::Signer signer = subject.usage == pki::Usage::kPeer
                                  ? pki::Signer{authority.peer_certificate(), keys->peer_key()}
                                  : pki::Signer{authority.client_certificate(), keys->client_key()};
-  const std::string& old = pair->certificate;
+  const std::string& old = pair.certificate;
   const absl::StatusOr<pki::CertificateFacts> facts = pki::Describe(old);
   const absl::Time now = absl::Now();
   const auto is_covered = [&old](const std::string& host) {
@@ -145,14 +142,13 @@ absl::Status MemberPki::Renew(const std::string& stem, const stelepb::Authority&
   const bool is_in_force =
       facts.ok() && (subject.usage != pki::Usage::kClient || !revoked_.Covers(facts->client));
   if (is_in_force && !pki::IsDue(*facts, now, RenewalShareOf(old)) &&
-      facts->key_id == pki::IdOfKey(pair->key) && pki::IsSignedBy(old, signer.certificate) &&
+      facts->key_id == pki::IdOfKey(pair.key) && pki::IsSignedBy(old, signer.certificate) &&
       std::ranges::all_of(subject.hosts, is_covered)) {
     return absl::OkStatus();
   }
   const absl::StatusOr<std::string> key = pki::NewKey();
-  const absl::StatusOr<std::string> request = key.ok() ? pki::MakeSigningRequest(*key) : key;
-  if (!request.ok()) return request.status();
-  subject.signing_request = *request;
+  STELE_TRY_ASSIGN(const std::string request, key.ok() ? pki::MakeSigningRequest(*key) : key);
+  subject.signing_request = request;
   // Revoking root's ID must also shut out earlier copies of the directory.
   if (is_in_force) subject.id = facts->client.id;
   subject.generation = is_in_force ? facts->client.generation : revoked_.GenerationOf(subject.name);

@@ -14,6 +14,7 @@
 #include "src/base/pki/join_client.h"
 #include "src/base/pki/private_file.h"
 #include "src/base/prefix.h"
+#include "src/base/status_macros.h"
 #include "src/server/enrolment/join_calls.h"
 #include "src/server/start/obstacle.h"
 #include "src/storage/member/data_origin.h"
@@ -85,8 +86,7 @@ class AuthoritySearch {
   absl::Status Attempt() {
     // Nobody has joined a restored member yet, so a host with the same CAs runs another cluster.
     if (IsTokenOwn() && !is_restored_) return absl::OkStatus();
-    const absl::StatusOr<bool> has_data = directory_.HasData();
-    if (!has_data.ok()) return has_data.status();
+    STELE_TRY_ASSIGN(const bool has_data, directory_.HasData());
     const std::string beside = DataBeside(options_.data_dir);
     const bool has_token = !absl::IsNotFound(token_.status());
     PeerReport greetings = {PeerAnswer::kSilent};
@@ -101,18 +101,18 @@ class AuthoritySearch {
                                 .is_listed = others_.size() < options_.join.size(),
                                 .has_token = has_token,
                                 .has_authorities = state_.has_authorities(),
-                                .has_data = *has_data,
+                                .has_data = has_data,
                                 .has_data_beside = !beside.empty(),
                                 .recorded = record.Read().answer,
                                 .others = greetings.answer};
     const StartPlan plan = PlanEnrolment(facts);
-    if (plan.step == StartStep::kEnrol) return EnrolFirstTime(*has_data);
+    if (plan.step == StartStep::kEnrol) return EnrolFirstTime(has_data);
     if (plan.obstacle == StartObstacle::kNone) {
       state_.set_belongs_with_others(facts.others != PeerAnswer::kSilent);
       return facts.has_authorities ? absl::OkStatus() : MakeAuthorities();
     }
     if (plan.obstacle == StartObstacle::kNoToken) {
-      return plan.step == StartStep::kWait ? Wait(*has_data, greetings) : token_.status();
+      return plan.step == StartStep::kWait ? Wait(has_data, greetings) : token_.status();
     }
     if (plan.step == StartStep::kWait) {
       return absl::UnavailableError(Explain(plan.obstacle, beside, options_));
@@ -210,11 +210,10 @@ class AuthoritySearch {
   // One attempt, which sets is_of_other_cluster_. REQUIRES: token_.ok()
   absl::Status Enrol() {
     // The key is on the disk before the token is tied to it.
-    const auto signing_request = pki::SigningRequestOfKeyFile(pki_ + "/peer.key");
-    if (!signing_request.ok()) return signing_request.status();
+    STELE_TRY_ASSIGN(const auto signing_request, pki::SigningRequestOfKeyFile(pki_ + "/peer.key"));
     stelepb::JoinRequest request;
     request.set_kind(stelepb::JoinRequest::ENROL_MEMBER);
-    request.set_signing_request(*signing_request);
+    request.set_signing_request(signing_request);
     const stelepb::BootRecord boot = BootRecordIn(options_.data_dir);
     const std::uint64_t own_cluster = boot.cluster_id();
     std::uint64_t greeted_cluster = 0;
@@ -234,11 +233,10 @@ class AuthoritySearch {
       if (response.ok()) greeted_cluster = response->authorities().cluster_id();
       return response;
     };
-    const auto response = pki::Enrol(transport, others_, *token_, request, pki_);
-    if (!response.ok()) return response.status();
-    *state_.mutable_authorities() = response->authorities();
-    *state_.mutable_keys() = response->keys();
-    *state_.mutable_peer_urls() = response->peer_urls();
+    STELE_TRY_ASSIGN(const auto response, pki::Enrol(transport, others_, *token_, request, pki_));
+    *state_.mutable_authorities() = response.authorities();
+    *state_.mutable_keys() = response.keys();
+    *state_.mutable_peer_urls() = response.peer_urls();
     state_.set_is_founding(false);
     return pki::WritePrivateFile(pki_ + kUsedTokenName, pki::DigestOf(token_->Text()));
   }

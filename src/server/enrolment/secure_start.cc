@@ -16,6 +16,7 @@
 #include "src/base/descriptor.h"
 #include "src/base/pki/authorities.h"
 #include "src/base/prefix.h"
+#include "src/base/status_macros.h"
 #include "src/server/enrolment/former_flags.h"
 #include "src/server/enrolment/obtain_authorities.h"
 #include "src/server/enrolment/used_directory.h"
@@ -189,19 +190,18 @@ void SetTlsFiles(const std::string& directory, Options* options) {
 absl::Status PlaceMember(const Options& given, Options* options, stelepb::Enrolment* state,
                          std::vector<std::string>* hosts) {
   const bool adopts = given.adopt && (!state->has_authorities() || IsAdopting(*state));
-  const auto member = adopts ? FindAdoptingMember(given) : stelepb::MemberRecord();
-  if (!member.ok()) return member.status();
-  const auto address = adopts ? AddressForAdoption(given, *member) : OwnAddress(*options, *state);
-  if (!address.ok()) return address.status();
-  state->set_address(address->Text());
+  STELE_TRY_ASSIGN(const auto member, adopts ? FindAdoptingMember(given) : stelepb::MemberRecord());
+  STELE_TRY_ASSIGN(const auto address,
+                   adopts ? AddressForAdoption(given, member) : OwnAddress(*options, *state));
+  state->set_address(address.Text());
   if (options->Given("name") || adopts) state->set_name(options->name);
-  if (state->name().empty()) state->set_name(DefaultName(*address));
+  if (state->name().empty()) state->set_name(DefaultName(address));
   options->name = state->name();
-  for (std::string& host : SetUrls(*address, options)) hosts->push_back(std::move(host));
-  if (adopts) KeepFormerPeerPort(given, *member, options);
+  for (std::string& host : SetUrls(address, options)) hosts->push_back(std::move(host));
+  if (adopts) KeepFormerPeerPort(given, member, options);
   for (const std::string& each : options->join) {
     const std::string url = pki::ParseAddress(each)->PeerUrl();
-    if (url != address->PeerUrl()) options->join_peer_urls.push_back(url);
+    if (url != address.PeerUrl()) options->join_peer_urls.push_back(url);
   }
   return absl::OkStatus();
 }
@@ -246,15 +246,13 @@ absl::StatusOr<Configuration> StartSecurely(Options options, const SecureStart& 
   std::vector<std::string> more_hosts;
   if (options.adopt) more_hosts = DropFormerFlags(&options);
   UsedDirectory data_dir(options.data_dir);
-  absl::Status status = CheckSecureFlags(options);
-  if (status.ok()) status = data_dir.Lock();
-  if (!status.ok()) return status;
+  STELE_TRY(CheckSecureFlags(options));
+  STELE_TRY(data_dir.Lock());
   const absl::StatusOr<stelepb::Enrolment> stored = ReadEnrolment(directory);
   if (!stored.ok() && !absl::IsNotFound(stored.status())) return stored.status();
   stelepb::Enrolment state = stored.value_or(stelepb::Enrolment());
-  status = PlaceMember(given, &options, &state, &more_hosts);
-  if (!status.ok()) return status;
-  status = start.check_addresses(options);
+  STELE_TRY(PlaceMember(given, &options, &state, &more_hosts));
+  absl::Status status = start.check_addresses(options);
   if (!status.ok()) {
     return BadStart(fmt::format("{}; see --advertise", std::string(status.message())));
   }
@@ -262,9 +260,9 @@ absl::StatusOr<Configuration> StartSecurely(Options options, const SecureStart& 
   if (!status.ok()) return status;
   SetTlsFiles(directory, &options);
   SetCluster(state, &options);
-  auto pki = MemberPki::Open(start.host, directory, std::move(state), std::move(more_hosts));
-  if (!pki.ok()) return pki.status();
-  return Configuration{std::move(options), *std::move(pki)};
+  STELE_TRY_ASSIGN(auto pki,
+                   MemberPki::Open(start.host, directory, std::move(state), std::move(more_hosts)));
+  return Configuration{std::move(options), std::move(pki)};
 }
 
 std::string JoinListenAddress(const pki::Address& address) {

@@ -6,6 +6,7 @@
 
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
+#include "src/base/status_macros.h"
 #include "src/server/enrolment/member_pki.h"
 #include "src/server/recovery/node_parts.h"
 #include "src/storage/member/boot_record.h"
@@ -44,9 +45,8 @@ std::string DataBeside(const std::string& data_dir) {
 
 absl::Status UsedDirectory::Lock() {
   locked_.reset();
-  absl::StatusOr<std::unique_ptr<DataDir>> locked = DataDir::Open(&fs_, path_);
-  if (!locked.ok()) return locked.status();
-  locked_ = *std::move(locked);
+  STELE_TRY_ASSIGN(std::unique_ptr<DataDir> locked, DataDir::Open(&fs_, path_));
+  locked_ = std::move(locked);
   return absl::OkStatus();
 }
 
@@ -57,14 +57,14 @@ absl::StatusOr<bool> UsedDirectory::HasData() {
   // Keys may be only in the WAL, which an offline backup replays. It takes the lock itself.
   const std::string work = path_ + "/inspecting";
   if (fs_.Exists(work)) fs_.RemoveTree(work).IgnoreError();
-  if (absl::Status made = fs_.CreateDir(work); !made.ok()) return made;
+  STELE_TRY(fs_.CreateDir(work));
   locked_.reset();
   bool has_data = true;
   if (const auto backup = OpenOfflineBackup(&fs_, path_, work); backup.ok()) {
     has_data = backup->source->header().revision() > 1;
   }
   fs_.RemoveTree(work).IgnoreError();
-  if (absl::Status locked = Lock(); !locked.ok()) return locked;
+  STELE_TRY(Lock());
   has_data_ = has_data;
   return has_data;
 }
@@ -78,9 +78,8 @@ absl::Status UsedDirectory::SetAsideAsUnused() {
         path_));
   }
   // The CAs go first, so that a crash leaves a directory that is set aside again.
-  absl::Status status = SetAside(&fs_, PkiDirectory(path_), PkiDirectory(locked_->member()));
-  if (status.ok()) status = SetAside(&fs_, locked_->member(), path_ + "/unused");
-  if (!status.ok()) return status;
+  STELE_TRY(SetAside(&fs_, PkiDirectory(path_), PkiDirectory(locked_->member())));
+  STELE_TRY(SetAside(&fs_, locked_->member(), path_ + "/unused"));
   spdlog::warn("--join: moved this host's own cluster, which never had a key, to {}/unused", path_);
   return Lock();
 }

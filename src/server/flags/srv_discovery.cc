@@ -9,6 +9,7 @@
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/base/monotonic_time.h"
+#include "src/base/status_macros.h"
 #include "src/storage/member/data_dir.h"
 #include "src/storage/member/listed_urls.h"
 
@@ -35,31 +36,29 @@ const InitialMember* FindByAdvertisedUrl(const std::vector<InitialMember>& membe
 
 absl::Status TakeMembersFromDns(Options* options, const SrvLookup& lookup) {
   // A partial answer would make this member bootstrap another cluster than the others do.
-  const absl::StatusOr<std::vector<std::string>> urls =
-      DiscoverUrls({.service = "etcd-server",
-                    .suffix = options->discovery_srv_name,
-                    .domain = options->discovery_srv,
-                    .allow_partial = false},
-                   lookup);
-  if (!urls.ok()) return urls.status();
+  STELE_TRY_ASSIGN(const std::vector<std::string> urls,
+                   DiscoverUrls({.service = "etcd-server",
+                                 .suffix = options->discovery_srv_name,
+                                 .domain = options->discovery_srv,
+                                 .allow_partial = false},
+                                lookup));
   std::vector<InitialMember> listed;
-  for (const std::string& url : *urls) listed.push_back({url, {url}});
+  for (const std::string& url : urls) listed.push_back({url, {url}});
   const InitialMember* self = FindByAdvertisedUrl(listed, options->initial_advertise_peer_urls);
   if (self == nullptr) {
     return absl::NotFoundError(fmt::format(
         "cannot find this member's peer URL {} in the SRV records, which list {}",
-        absl::StrJoin(options->initial_advertise_peer_urls, ","), absl::StrJoin(*urls, ",")));
+        absl::StrJoin(options->initial_advertise_peer_urls, ","), absl::StrJoin(urls, ",")));
   }
   const std::string cluster =
       absl::StrJoin(listed, ",", [&](std::string* out, const InitialMember& member) {
         *out += fmt::format("{}={}", &member == self ? options->name : member.name, member.name);
       });
-  absl::StatusOr<std::vector<InitialMember>> members = ParseInitialCluster(cluster);
-  if (!members.ok()) return members.status();
+  STELE_TRY_ASSIGN(std::vector<InitialMember> members, ParseInitialCluster(cluster));
   options->initial_advertise_peer_urls = self->peer_urls;
   options->initial_cluster = cluster;
   options->initial_cluster_given = true;
-  options->initial_members = *std::move(members);
+  options->initial_members = std::move(members);
   return absl::OkStatus();
 }
 

@@ -4,6 +4,7 @@
 
 #include "spdlog/spdlog.h"
 #include "src/base/prefix.h"
+#include "src/base/status_macros.h"
 #include "src/server/follow/switch_rules.h"
 
 namespace stele::server {
@@ -20,7 +21,7 @@ absl::StatusOr<bool> NeedsCertificate(const FollowMember& member) {
   constexpr int kHandshakes = 3;
   for (int i = 0; i < kHandshakes; ++i) {
     if (member.source->AnswersWithoutCertificate()) return false;
-    if (const auto status = member.SourceStatus(); !status.ok()) return status.status();
+    STELE_TRY(member.SourceStatus().status());
   }
   return true;
 }
@@ -52,7 +53,7 @@ absl::Status AccessGuard::TrySource() const {
   if (!needs.ok()) return needs.status();
   // A member without a certificate has tried nothing yet, and may be refused itself.
   if (!*needs && member_.Plan().source_needs_certificate()) {
-    if (const auto status = member_.SourceStatus(); !status.ok()) return status.status();
+    STELE_TRY(member_.SourceStatus().status());
   }
   return member_.Amend([&needs](stelepb::FollowPlan* plan) {
     plan->set_source_needs_certificate(*needs);

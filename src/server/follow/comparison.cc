@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_join.h"
 #include "fmt/format.h"
+#include "src/base/status_macros.h"
 #include "src/server/follow/fence.h"
 #include "src/server/follow/key_comparison.h"
 #include "src/server/follow/source_poll.h"
@@ -29,25 +30,20 @@ absl::Status CompactAsSource(const FollowMember& member, std::int64_t revision) 
 }
 
 absl::StatusOr<MemberComparison> CompareHashes(const FollowMember& member, int endpoint) {
-  if (const auto barrier = member.Barrier(kSourceTimeout, endpoint); !barrier.ok()) {
-    return barrier.status();
-  }
-  const auto theirs = member.Call<etcdserverpb::HashKVResponse>(
-      {"/etcdserverpb.Maintenance/HashKV", "", kHashTimeout, endpoint});
-  if (!theirs.ok()) return theirs.status();
-  const std::int64_t revision = theirs->header().revision();
-  if (const auto reached = CatchUpWith(member, revision); !reached.ok()) return reached.status();
-  if (absl::Status status = CompactAsSource(member, theirs->compact_revision()); !status.ok()) {
-    return status;
-  }
+  STELE_TRY(member.Barrier(kSourceTimeout, endpoint).status());
+  STELE_TRY_ASSIGN(const auto theirs,
+                   member.Call<etcdserverpb::HashKVResponse>(
+                       {"/etcdserverpb.Maintenance/HashKV", "", kHashTimeout, endpoint}));
+  const std::int64_t revision = theirs.header().revision();
+  STELE_TRY(CatchUpWith(member, revision).status());
+  STELE_TRY(CompactAsSource(member, theirs.compact_revision()));
   const Reader::View view = member.View();
-  if (view->compact_revision() > std::max<std::int64_t>(theirs->compact_revision(), 0)) {
+  if (view->compact_revision() > std::max<std::int64_t>(theirs.compact_revision(), 0)) {
     return absl::AbortedError(
         fmt::format("the source is not yet compacted at revision {}", view->compact_revision()));
   }
-  const absl::StatusOr<storage::KvHash> ours = view->HashKvAsSource(revision);
-  if (!ours.ok()) return ours.status();
-  return MemberComparison{revision, ours->hash == theirs->hash()};
+  STELE_TRY_ASSIGN(const storage::KvHash ours, view->HashKvAsSource(revision));
+  return MemberComparison{revision, ours.hash == theirs.hash()};
 }
 
 MemberComparisons CompareAllHashes(const FollowMember& member) {
@@ -61,10 +57,9 @@ MemberComparisons CompareAllHashes(const FollowMember& member) {
 absl::StatusOr<MemberComparisons> CompactAndCompareKeys(const FollowMember& member,
                                                         absl::Duration spread) {
   const absl::StatusOr<std::int64_t> compacted = FindLaterCompaction(member);
-  absl::Status status = compacted.status();
-  if (status.ok()) status = CatchUpWith(member, *compacted).status();
-  if (status.ok()) status = CompactAsSource(member, *compacted);
-  if (!status.ok()) return status;
+  STELE_TRY(compacted.status());
+  STELE_TRY(CatchUpWith(member, *compacted).status());
+  STELE_TRY(CompactAsSource(member, *compacted));
   return CompareKeys(member, spread);
 }
 
@@ -120,22 +115,19 @@ absl::StatusOr<Comparison> CompareWithSource(const FollowMember& member, absl::D
   const stelepb::FollowPlan before = member.Plan();
   const std::vector<std::string>& endpoints = member.source->endpoints();
   if (endpoints.empty()) return absl::UnavailableError("this member was started without --follow");
-  const absl::StatusOr<SourceState> source = ReadSourceState(member, kSourceTimeout);
-  if (!source.ok()) return source.status();
-  const bool hashes = source->is_stele || source->bytes <= kHashedEtcdBytesMax;
-  const absl::StatusOr<MemberComparisons> results =
-      hashes ? CompareAllHashes(member) : CompactAndCompareKeys(member, spread);
-  if (!results.ok()) return results.status();
-  Comparison comparison = JudgeMembers(endpoints, *results, hashes);
+  STELE_TRY_ASSIGN(const SourceState source, ReadSourceState(member, kSourceTimeout));
+  const bool hashes = source.is_stele || source.bytes <= kHashedEtcdBytesMax;
+  STELE_TRY_ASSIGN(const MemberComparisons results,
+                   hashes ? CompareAllHashes(member) : CompactAndCompareKeys(member, spread));
+  Comparison comparison = JudgeMembers(endpoints, results, hashes);
   if (comparison.revision == 0) {
     absl::Status failure = absl::CancelledError("this member is no longer the leader");
-    for (const absl::StatusOr<MemberComparison>& result : *results) {
+    for (const absl::StatusOr<MemberComparison>& result : results) {
       if (absl::IsCancelled(failure) || !IsUnreachable(result.status())) failure = result.status();
     }
     return failure;
   }
-  const absl::Status status = RecordComparison(member, before, comparison);
-  if (!status.ok()) return status;
+  STELE_TRY(RecordComparison(member, before, comparison));
   return comparison;
 }
 

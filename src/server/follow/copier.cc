@@ -9,6 +9,7 @@
 #include "absl/hash/hash.h"
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
+#include "src/base/status_macros.h"
 #include "src/server/follow/proposal_window.h"
 #include "src/server/follow/source_users.h"
 
@@ -41,8 +42,8 @@ class SnapshotDifference {
       changed_first_.insert(event->kv().key());
       next_sub_ = revision.sub + 1;
     }
-    const absl::Status status = revision.main > first_new ? Compare() : absl::OkStatus();
-    return status.ok() ? stager_.Add(event, revision.sub) : status;
+    STELE_TRY(revision.main > first_new ? Compare() : absl::OkStatus());
+    return stager_.Add(event, revision.sub);
   }
 
   absl::Status Compare() {
@@ -86,7 +87,7 @@ absl::Status StageCopy(const FollowMember& member, const storage::ReadView& old,
   ProposalWindow window(&member, kPiecesAtOnce);
   Stager stager(&window, member.replica.host->RandomId());
   for (const stelepb::CopiedLease& lease : head.leases) {
-    if (absl::Status status = stager.Add(lease); !status.ok()) return status;
+    STELE_TRY(stager.Add(lease));
   }
   SnapshotDifference difference(&old, &stager);
   std::uint64_t bytes = 0;
@@ -96,17 +97,16 @@ absl::Status StageCopy(const FollowMember& member, const storage::ReadView& old,
     return member.Leads() ? difference.Add(revision, event)
                           : absl::CancelledError("not the leader");
   });
-  absl::Status status = last.ok() ? difference.Compare() : last.status();
-  if (status.ok()) status = stager.Flush();
-  if (status.ok()) status = window.Finish();
-  if (!status.ok()) return status;
+  STELE_TRY(last.ok() ? difference.Compare() : last.status());
+  STELE_TRY(stager.Flush());
+  STELE_TRY(window.Finish());
   if (difference.foreign_versions() > 0) {
     return member.Halt(old.follow().plan(),
                        fmt::format("the source's history up to revision {} is not the one that was "
                                    "copied; it has probably been restored from a backup",
                                    old.current_revision()));
   }
-  status = member.Amend([&copy](stelepb::FollowPlan* plan) {
+  absl::Status status = member.Amend([&copy](stelepb::FollowPlan* plan) {
     plan->set_blank_revision(copy.blank_revision());
     return true;
   });
@@ -126,7 +126,7 @@ absl::Status StageCopy(const FollowMember& member, const storage::ReadView& old,
 absl::Status StageSnapshot(const FollowMember& member, const storage::ReadView& old,
                            const SourceCopy& copy, const CopyHead& head) {
   if (old.follow().copy().is_missing()) {
-    if (absl::Status status = TakeUsers(member, old, head.users); !status.ok()) return status;
+    STELE_TRY(TakeUsers(member, old, head.users));
   } else if (!head.is_compaction_finished) {
     // Versions that are about to be removed would look like those of another history.
     return absl::UnavailableError("the source has not finished its compaction");

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "src/base/status_macros.h"
 #include "src/server/follow/source_copy.h"
 #include "src/storage/etcd/etcd_records.h"
 
@@ -14,13 +15,12 @@ class EtcdCopy final : public SourceCopy {
       : owner_(std::move(owner)), file_(std::move(file)) {}
 
   absl::StatusOr<CopyHead> Head() const override {
-    absl::StatusOr<storage::EtcdTables> tables = storage::ReadEtcdTables(file_);
-    if (!tables.ok()) return tables.status();
+    STELE_TRY_ASSIGN(storage::EtcdTables tables, storage::ReadEtcdTables(file_));
     CopyHead head;
-    head.compact_revision = tables->compact_revision;
-    head.is_compaction_finished = tables->finished_compaction >= tables->compact_revision;
-    head.users = std::move(tables->users);
-    head.leases = std::move(tables->leases);
+    head.compact_revision = tables.compact_revision;
+    head.is_compaction_finished = tables.finished_compaction >= tables.compact_revision;
+    head.users = std::move(tables.users);
+    head.leases = std::move(tables.leases);
     head.bytes = file_.size();
     return head;
   }

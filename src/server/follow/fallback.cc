@@ -5,6 +5,7 @@
 
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
+#include "src/base/status_macros.h"
 #include "src/server/follow/kept_history.h"
 #include "src/server/follow/source_clients.h"
 #include "src/server/follow/source_leases.h"
@@ -14,10 +15,10 @@ namespace {
 
 absl::Status EndWayBack(const FollowMember& member, const stelepb::FollowPlan& plan,
                         const absl::Status& cause) {
-  absl::Status status =
-      member.Leads() ? member.Halt(plan, absl::StrCat("there is no way back: ", cause.message()))
-                     : absl::OkStatus();
-  return status.ok() ? absl::CancelledError() : status;
+  STELE_TRY(member.Leads()
+                ? member.Halt(plan, absl::StrCat("there is no way back: ", cause.message()))
+                : absl::OkStatus());
+  return absl::CancelledError();
 }
 
 absl::Status GiveWay(const FollowMember& member, const storage::ReadView& view,
@@ -124,21 +125,20 @@ bool Fallback::HasClientStreams() const {
 }
 
 absl::StatusOr<std::int64_t> Fallback::Settle() const {
-  const auto barrier = member_.Barrier(absl::Seconds(1));
-  if (!barrier.ok()) return barrier.status();
+  STELE_TRY_ASSIGN(const auto barrier, member_.Barrier(absl::Seconds(1)));
   const absl::StatusOr<Reader::View> view = member_.replica.Read();
   if (!view.ok() || !ShipsToSource((*view)->follow().plan())) return absl::CancelledError();
   const stelepb::FollowPlan& plan = (*view)->follow().plan();
-  const std::int64_t revision = barrier->revision();
-  absl::StatusOr<KeptSigns> signs = revision < plan.promoted_revision()
-                                        ? KeptSigns{.has_own_revisions = true}
-                                        : ExamineKeptSource(member_, **view, revision, IsInDoubt());
-  if (!signs.ok()) return signs.status();
+  const std::int64_t revision = barrier.revision();
+  STELE_TRY_ASSIGN(KeptSigns signs,
+                   revision < plan.promoted_revision()
+                       ? KeptSigns{.has_own_revisions = true}
+                       : ExamineKeptSource(member_, **view, revision, IsInDoubt()));
   const bool is_in_doubt = IsInDoubt();
-  if (is_in_doubt && !signs->has_clients && !plan.ignored_clients() && member_.Leads()) {
-    signs->has_clients = HasClientStreams();
+  if (is_in_doubt && !signs.has_clients && !plan.ignored_clients() && member_.Leads()) {
+    signs.has_clients = HasClientStreams();
   }
-  const KeptVerdict verdict = JudgeKeptSource(*signs, is_in_doubt || WasAway());
+  const KeptVerdict verdict = JudgeKeptSource(signs, is_in_doubt || WasAway());
   if (verdict == KeptVerdict::kKeep) return revision;
   if (verdict == KeptVerdict::kFreeze) {
     return EndWayBack(

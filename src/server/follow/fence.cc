@@ -7,6 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
+#include "src/base/status_macros.h"
 #include "src/server/follow/source_leases.h"
 #include "src/server/runtime/mutation.h"
 #include "src/storage/mvcc/errors.h"
@@ -67,13 +68,12 @@ bool SourceState::IsFrozenByOther(const stelepb::FollowPlan& plan) const {
 }
 
 absl::StatusOr<SourceState> ReadSourceState(const FollowMember& member, absl::Duration timeout) {
-  const auto status = member.SourceStatus(timeout);
-  if (!status.ok()) return status.status();
+  STELE_TRY_ASSIGN(const auto status, member.SourceStatus(timeout));
   SourceState state;
-  state.revision = status->header().revision();
-  state.applied_index = status->raftappliedindex();
-  state.bytes = status->dbsize();
-  for (const std::string& error : status->errors()) {
+  state.revision = status.header().revision();
+  state.applied_index = status.raftappliedindex();
+  state.bytes = status.dbsize();
+  for (const std::string& error : status.errors()) {
     if (absl::StrContains(error, "CORRUPT")) state.fences.push_back(MemberOfAlarm(error));
     state.is_out_of_space |= absl::StrContains(error, "NOSPACE");
   }
@@ -82,7 +82,7 @@ absl::StatusOr<SourceState> ReadSourceState(const FollowMember& member, absl::Du
   if (!stele.ok()) return stele.status();
   const stelepb::FollowPlan& plan = stele->plan();
   state.is_stele = true;
-  state.bytes = status->dbsizeinuse();
+  state.bytes = status.dbsizeinuse();
   state.generation = plan.generation();
   if (plan.phase() == stelepb::FollowPlan::DEMOTED) state.fences.push_back(plan.fence());
   state.follows_this_cluster = plan.source_cluster_id() == member.replica.facts->cluster_id() &&
@@ -97,9 +97,7 @@ absl::StatusOr<stelepb::FollowResponse> RaiseFence(const FollowMember& member, b
   if (is_stele) {
     return TellStele(member, FollowRequest::DEMOTE, plan.fence(), plan.generation(), timeout);
   }
-  const absl::Status status =
-      SetAlarm(member, etcdserverpb::AlarmRequest::ACTIVATE, plan.fence(), timeout);
-  if (!status.ok()) return status;
+  STELE_TRY(SetAlarm(member, etcdserverpb::AlarmRequest::ACTIVATE, plan.fence(), timeout));
   return stelepb::FollowResponse();
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "spdlog/spdlog.h"
+#include "src/base/status_macros.h"
 #include "src/server/rpc/errors.h"
 #include "src/server/runtime/awaited.h"
 #include "src/storage/tables/follow_rules.h"
@@ -124,23 +125,22 @@ std::vector<absl::StatusOr<std::string>> FollowMember::CallAll(
 
 absl::StatusOr<etcdserverpb::ResponseHeader> FollowMember::Barrier(absl::Duration timeout,
                                                                    int endpoint) const {
-  const auto response = Call<etcdserverpb::TxnResponse>(BarrierCall(timeout, endpoint));
-  if (!response.ok()) return response.status();
-  return response->header();
+  STELE_TRY_ASSIGN(const auto response,
+                   Call<etcdserverpb::TxnResponse>(BarrierCall(timeout, endpoint)));
+  return response.header();
 }
 
 absl::StatusOr<std::unique_ptr<SourceCopy>> FollowMember::DownloadCopy(
     const std::string& activity, std::optional<absl::Duration> limit) const {
   const absl::Duration began = Now();
   // The member that answers then has all that was acknowledged, and is the one that is asked next.
-  if (const auto barrier = Barrier(); !barrier.ok()) return barrier.status();
-  const auto status = SourceStatus();
-  if (!status.ok()) return status.status();
-  const std::int64_t bytes = FollowsEtcd(Plan()) ? status->dbsize() : 0;
+  STELE_TRY(Barrier().status());
+  STELE_TRY_ASSIGN(const auto status, SourceStatus());
+  const std::int64_t bytes = FollowsEtcd(Plan()) ? status.dbsize() : 0;
   absl::Status too_full = absl::ResourceExhaustedError(fmt::format(
       "this member's disk is too full for the source's snapshot of {} MB; a copy needs about three "
       "times that",
-      status->dbsize() / 1'000'000 + 1));
+      status.dbsize() / 1'000'000 + 1));
   if (std::cmp_less_equal(free_bytes(), bytes)) return too_full;
   auto copy = source->Copy([&](std::uint64_t done, std::uint64_t total) {
     board->SetActivity(activity, done, total);

@@ -8,6 +8,7 @@
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/base/prefix.h"
+#include "src/base/status_macros.h"
 #include "src/server/follow/comparison.h"
 #include "src/server/follow/fence.h"
 #include "src/server/follow/mirror.h"
@@ -102,7 +103,7 @@ Follower::Follower(const Dependencies& deps)
 absl::Status Follower::Prepare() {
   if (member_.source->endpoints().empty()) return absl::OkStatus();
   if (member_.Plan().phase() == stelepb::FollowPlan::ALONE) {
-    if (absl::Status status = Begin(); !status.ok()) return status;
+    STELE_TRY(Begin());
   }
   const Reader::View view = member_.View();
   if (!view->follow().plan().awaits_users() || view->auth().enabled()) return access_.Prepare();
@@ -115,10 +116,9 @@ bool Follower::IsFinal(const absl::Status& status) {
 }
 
 absl::Status Follower::Begin() const {
-  const absl::StatusOr<Reader::View> view = member_.replica.Read();
-  if (!view.ok()) return view.status();
-  if ((*view)->follow().plan().phase() != stelepb::FollowPlan::ALONE) return absl::OkStatus();
-  if ((*view)->current_revision() != 1) return HasOwnKeysError();
+  STELE_TRY_ASSIGN(const Reader::View view, member_.replica.Read());
+  if (view->follow().plan().phase() != stelepb::FollowPlan::ALONE) return absl::OkStatus();
+  if (view->current_revision() != 1) return HasOwnKeysError();
   const absl::StatusOr<SourcePosition> position = ReadSourcePosition(member_);
   const auto has_auth = position.ok() ? IsSourceAuthOn(member_) : position.status();
   absl::Status status = LacksRootRole(has_auth.status()) ? NeedsRootError() : has_auth.status();

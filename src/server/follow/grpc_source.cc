@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/base/curl/client.h"
 #include "src/base/prefix.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/text_file.h"
 #include "src/base/url.h"
 #include "src/server/enrolment/initial_auth.h"
@@ -168,21 +169,20 @@ class GrpcSource final : public Source {
   absl::StatusOr<std::string> MetricsPage(int endpoint, absl::Duration timeout) override {
     const std::size_t chosen =
         endpoint == kAnyEndpoint ? preferred_.load() : static_cast<std::size_t>(endpoint);
-    const absl::StatusOr<std::unique_ptr<curl::Client>> client = curl::Client::Create();
-    if (!client.ok()) return client.status();
-    (*client)->Set(CURLOPT_NOPROXY, "*");
-    (*client)->Set(CURLOPT_TIMEOUT_MS, absl::ToInt64Milliseconds(timeout) + 1);
+    STELE_TRY_ASSIGN(const std::unique_ptr<curl::Client> client, curl::Client::Create());
+    client->Set(CURLOPT_NOPROXY, "*");
+    client->Set(CURLOPT_TIMEOUT_MS, absl::ToInt64Milliseconds(timeout) + 1);
     if (!options_.follow_cert.empty()) {
-      (*client)->Set(CURLOPT_SSLCERT, options_.follow_cert.c_str());
-      (*client)->Set(CURLOPT_SSLKEY, options_.follow_key.c_str());
+      client->Set(CURLOPT_SSLCERT, options_.follow_cert.c_str());
+      client->Set(CURLOPT_SSLKEY, options_.follow_key.c_str());
     }
     std::string page;
     const curl::Outcome outcome =
-        (*client)->Perform({.url = endpoints()[chosen] + "/metrics",
-                            .ca_file = options_.follow_cacert,
-                            .on_data = [&page](std::string_view data) {
-                              return page.append(data).size() < kMetricsBytesMax;
-                            }});
+        client->Perform({.url = endpoints()[chosen] + "/metrics",
+                         .ca_file = options_.follow_cacert,
+                         .on_data = [&page](std::string_view data) {
+                           return page.append(data).size() < kMetricsBytesMax;
+                         }});
     if (outcome.code != CURLE_OK) return absl::UnavailableError(outcome.summary);
     if (outcome.http_status == 200) return page;
     return absl::UnavailableError(absl::StrCat("HTTP status ", outcome.http_status));

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "src/base/status_macros.h"
 #include "src/server/follow/source_watch.h"
 #include "src/storage/mvcc/errors.h"
 
@@ -25,10 +26,10 @@ etcdserverpb::RangeRequest KeyAt(const std::string& key, std::int64_t revision) 
 // Returns the source's version of the key, or an empty string if the key does not exist.
 absl::StatusOr<std::string> VersionAtSource(const FollowMember& member, const std::string& key,
                                             std::int64_t revision) {
-  const auto found = member.Call<etcdserverpb::TxnResponse>(RangeCall(KeyAt(key, revision)));
-  if (!found.ok()) return found.status();
-  if (found->responses_size() != 1) return absl::InternalError("a malformed response");
-  const auto& kvs = found->responses(0).response_range().kvs();
+  STELE_TRY_ASSIGN(const auto found,
+                   member.Call<etcdserverpb::TxnResponse>(RangeCall(KeyAt(key, revision))));
+  if (found.responses_size() != 1) return absl::InternalError("a malformed response");
+  const auto& kvs = found.responses(0).response_range().kvs();
   return kvs.empty() ? "" : kvs[0].SerializeAsString();
 }
 
@@ -39,11 +40,11 @@ absl::StatusOr<Shared> SharesRevision(const FollowMember& member, const storage:
   if (revision > view.current_revision()) return Shared::kNo;
   if (revision < view.compact_revision()) return Shared::kCompacted;
   const std::string_view all("\0", 1);
-  const auto part = view.ReadRevisionPart(all, all, {revision, 0}, /*with_prev_kv=*/false, 1);
-  if (!part.ok()) return part.status();
-  if (part->events.empty()) return Shared::kCompacted;
-  const mvccpb::KeyValue& kv = *part->events.front().kv;
-  const bool is_put = part->events.front().type == mvccpb::Event::PUT;
+  STELE_TRY_ASSIGN(const auto part,
+                   view.ReadRevisionPart(all, all, {revision, 0}, /*with_prev_kv=*/false, 1));
+  if (part.events.empty()) return Shared::kCompacted;
+  const mvccpb::KeyValue& kv = *part.events.front().kv;
+  const bool is_put = part.events.front().type == mvccpb::Event::PUT;
   auto version = VersionAtSource(member, kv.key(), revision);
   bool is_same = version.ok() && *version == (is_put ? kv.SerializeAsString() : "");
   if (is_same && !is_put) {
@@ -68,9 +69,9 @@ absl::StatusOr<Shared> SharesHistory(const FollowMember& member, const storage::
       {last - kRevisionsRead, view.follow().plan().promoted_revision(), view.compact_revision()});
   const std::string_view all("\0", 1);
   for (std::int64_t revision = last - 1; revision > known; --revision) {
-    const auto part = view.ReadRevisionPart(all, all, {revision, 0}, /*with_prev_kv=*/false, 1);
-    if (!part.ok()) return part.status();
-    const bool is_put = !part->events.empty() && part->events.front().type == mvccpb::Event::PUT;
+    STELE_TRY_ASSIGN(const auto part,
+                     view.ReadRevisionPart(all, all, {revision, 0}, /*with_prev_kv=*/false, 1));
+    const bool is_put = !part.events.empty() && part.events.front().type == mvccpb::Event::PUT;
     if (!is_put && last - revision > kDeletionsCompared) continue;
     absl::StatusOr<Shared> earlier = SharesRevision(member, view, revision);
     if (!earlier.ok() || *earlier == Shared::kNo) return earlier;
@@ -106,9 +107,8 @@ absl::StatusOr<bool> HasClientWrites(const FollowMember& member, const storage::
       {last - kRevisionsRead, view.follow().plan().promoted_revision(), view.compact_revision()});
   if (known == view.compact_revision()) {
     // The histories parted in revisions that this cluster has compacted, so nobody can tell why.
-    const absl::StatusOr<Shared> oldest = SharesRevision(member, view, known);
-    if (!oldest.ok()) return oldest.status();
-    if (*oldest == Shared::kNo) return true;
+    STELE_TRY_ASSIGN(const Shared oldest, SharesRevision(member, view, known));
+    if (oldest == Shared::kNo) return true;
   }
   if (known >= last) return false;
   ClientWriteFinder finder(&view);
@@ -132,9 +132,8 @@ absl::StatusOr<bool> HasClientWrites(const FollowMember& member, const storage::
 absl::Status ExamineOwnRevisions(const FollowMember& member, const storage::ReadView& view,
                                  std::int64_t last, absl::Duration end, KeptSigns* signs) {
   if (last > view.current_revision()) {
-    const absl::StatusOr<Shared> ours = SharesHistory(member, view, view.current_revision());
-    if (!ours.ok()) return ours.status();
-    signs->lacks_nothing = *ours == Shared::kYes;
+    STELE_TRY_ASSIGN(const Shared ours, SharesHistory(member, view, view.current_revision()));
+    signs->lacks_nothing = ours == Shared::kYes;
   }
   const absl::StatusOr<bool> has_clients = HasClientWrites(member, view, last, end);
   if (has_clients.ok()) signs->has_clients = *has_clients;
@@ -146,9 +145,8 @@ absl::Status ExamineOwnRevisions(const FollowMember& member, const storage::Read
 absl::StatusOr<KeptSigns> ExamineKeptSource(const FollowMember& member,
                                             const storage::ReadView& view,
                                             std::int64_t source_revision, bool must_decide) {
-  const absl::StatusOr<Shared> newest = SharesHistory(member, view, source_revision);
-  if (!newest.ok()) return newest.status();
-  if (*newest != Shared::kNo) {
+  STELE_TRY_ASSIGN(const Shared newest, SharesHistory(member, view, source_revision));
+  if (newest != Shared::kNo) {
     return KeptSigns{.lacks_nothing = source_revision == view.current_revision()};
   }
   KeptSigns signs{.has_own_revisions = true, .has_clients = true};

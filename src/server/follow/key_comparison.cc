@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "src/base/status_macros.h"
 #include "src/storage/mvcc/errors.h"
 
 namespace stele::server {
@@ -27,10 +28,9 @@ absl::StatusOr<bool> IsEqualPage(const etcdserverpb::RangeResponse& ours,
                                  const absl::StatusOr<std::string>& bytes) {
   // The read was linearizable, so that member has lost a revision.
   if (bytes.status() == storage::FutureRevisionError()) return false;
-  const auto theirs = Parsed<etcdserverpb::TxnResponse>(bytes);
-  if (!theirs.ok()) return theirs.status();
-  if (theirs->responses_size() != 1) return absl::InternalError("a malformed response");
-  return std::ranges::equal(ours.kvs(), theirs->responses(0).response_range().kvs(),
+  STELE_TRY_ASSIGN(const auto theirs, Parsed<etcdserverpb::TxnResponse>(bytes));
+  if (theirs.responses_size() != 1) return absl::InternalError("a malformed response");
+  return std::ranges::equal(ours.kvs(), theirs.responses(0).response_range().kvs(),
                             AreEqualVersions);
 }
 
@@ -64,19 +64,16 @@ absl::StatusOr<bool> ComparePage(const FollowMember& member,
 // Compares at one revision. It starts at *from, and moves that past each page that it has compared.
 absl::Status CompareKeysFrom(const FollowMember& member, absl::Duration hurry_at, std::string* from,
                              MemberComparisons* results) {
-  const auto barrier = member.Barrier();
-  if (!barrier.ok()) return barrier.status();
-  const absl::StatusOr<Reader::View> view = CatchUpWith(member, barrier->revision());
-  if (!view.ok()) return view.status();
+  STELE_TRY_ASSIGN(const auto barrier, member.Barrier());
+  STELE_TRY_ASSIGN(const Reader::View view, CatchUpWith(member, barrier.revision()));
   for (bool has_more = true; has_more;) {
     if (!member.Leads()) return absl::CancelledError("this member is no longer the leader");
     etcdserverpb::RangeRequest range;
     range.set_key(*from);
     range.set_range_end(OpenBound());
-    range.set_revision(barrier->revision());
+    range.set_revision(barrier.revision());
     etcdserverpb::RangeResponse ours;
-    absl::Status read = (*view)->RangePage(range, kPageKeys, kPageBytes, &ours, &has_more);
-    if (!read.ok()) return read;
+    STELE_TRY(view->RangePage(range, kPageKeys, kPageBytes, &ours, &has_more));
     // Without an end, etcd would count all later keys for each page.
     if (has_more) range.set_range_end(ours.kvs().rbegin()->key() + '\0');
     range.set_limit(ours.kvs_size() + 1);
@@ -110,11 +107,10 @@ absl::StatusOr<MemberComparisons> CompareKeys(const FollowMember& member, absl::
 
 // Only HashKV and watches name the compact revision, and both may read the whole history.
 absl::StatusOr<std::int64_t> FindLaterCompaction(const FollowMember& member) {
-  const auto barrier = member.Barrier();
-  if (!barrier.ok()) return barrier.status();
+  STELE_TRY_ASSIGN(const auto barrier, member.Barrier());
   const std::int64_t known = std::max<std::int64_t>(member.View()->compact_revision(), 1);
   std::int64_t oldest = known;  // all earlier revisions are compacted
-  for (std::int64_t readable = barrier->revision(); oldest < readable;) {
+  for (std::int64_t readable = barrier.revision(); oldest < readable;) {
     etcdserverpb::RangeRequest range;
     range.set_key(OpenBound());
     range.set_revision(oldest == known ? known : oldest + (readable - oldest) / 2);

@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
+#include "src/base/status_macros.h"
 #include "src/server/follow/copier.h"
 #include "src/server/follow/proposal_window.h"
 #include "src/server/follow/source_leases.h"
@@ -108,7 +109,7 @@ class Mirror {
     }
     start_.reset();
     if (revision != next_) {
-      if (absl::Status status = ProposeRevision(); !status.ok()) return status;
+      STELE_TRY(ProposeRevision());
     }
     if (revision != next_) {
       return absl::DataLossError(
@@ -116,8 +117,7 @@ class Mirror {
     }
     if (event->kv().lease() != 0) member_.board->DoubtTtl(event->kv().lease(), revision);
     if (!stager_) {
-      absl::Status confirmed = member_.users->AwaitConfirmedFor(revision);
-      if (!confirmed.ok()) return confirmed;
+      STELE_TRY(member_.users->AwaitConfirmedFor(revision));
       stager_.emplace(&window_, member_.replica.host->RandomId());
     }
     return stager_->Add(event);
@@ -143,7 +143,7 @@ class Mirror {
 
   absl::Status ProposeRevision() {
     if (!stager_) return absl::OkStatus();
-    if (absl::Status noted = OpenSpanIfLate(member_); !noted.ok()) return noted;
+    STELE_TRY(OpenSpanIfLate(member_));
     stelepb::FollowCommand command;
     stelepb::FollowCommand::Revision& copied = *command.mutable_revision();
     copied.set_revision(next_++);
@@ -185,21 +185,19 @@ absl::Status NoteCompacted(const FollowMember& member) {
 // Catches up from a snapshot. Watchers and readers here notice it only if the source has compacted
 // what is missing.
 absl::Status CopyFromSnapshot(const FollowMember& member) {
-  absl::StatusOr<Reader::View> old = member.replica.Read();
-  if (!old.ok()) return old.status();
+  STELE_TRY_ASSIGN(Reader::View old, member.replica.Read());
   const std::int64_t began_ms = member.NowMs();
   auto copy = member.DownloadCopy("downloading the snapshot");
-  const absl::StatusOr<CopyHead> head = copy.ok() ? (*copy)->Head() : copy.status();
-  if (!head.ok()) return head.status();
+  STELE_TRY_ASSIGN(const CopyHead head, copy.ok() ? (*copy)->Head() : copy.status());
   spdlog::info("follow: copying a snapshot of the source");
-  const bool is_first = (*old)->follow().copy().is_missing();
-  if (!is_first && head->compact_revision <= (*old)->current_revision()) {
-    return Mirror(&member, *std::move(old)).Replay(**copy, *head);
+  const bool is_first = old->follow().copy().is_missing();
+  if (!is_first && head.compact_revision <= old->current_revision()) {
+    return Mirror(&member, std::move(old)).Replay(**copy, head);
   }
   absl::Status status = is_first ? absl::OkStatus() : NoteCompacted(member);
-  if (status.ok()) status = StageSnapshot(member, **old, **copy, *head);
+  if (status.ok()) status = StageSnapshot(member, *old, **copy, head);
   copy->reset();
-  old->reset();
+  old.reset();
   if (status.ok()) status = DrainCopy(member);
   if (status.ok() && is_first) member.board->set_confirmed_ms(began_ms);
   return status;
@@ -207,13 +205,12 @@ absl::Status CopyFromSnapshot(const FollowMember& member) {
 
 absl::Status CopyNewRevisions(const FollowMember& member, Reader::View view,
                               std::int64_t* behind_before) {
-  const auto source = member.SourceStatus();
-  if (!source.ok()) return source.status();
+  STELE_TRY_ASSIGN(const auto source, member.SourceStatus());
   const auto is_too_far = [&, is_etcd = FollowsEtcd(view->follow().plan())](std::int64_t behind) {
     if (behind < std::int64_t{kRevisionsAtOnce}) *behind_before = 0;
-    return is_etcd && CatchesUpBySnapshot(behind, source->dbsize(), *behind_before);
+    return is_etcd && CatchesUpBySnapshot(behind, source.dbsize(), *behind_before);
   };
-  const std::int64_t behind = source->header().revision() - view->current_revision();
+  const std::int64_t behind = source.header().revision() - view->current_revision();
   if (!is_too_far(behind)) {
     absl::Status status = Mirror(&member, std::exchange(view, nullptr)).Watch(is_too_far);
     const bool is_too_large = absl::StrContains(status.message(), "larger than max");
@@ -228,16 +225,15 @@ absl::Status CopyNewRevisions(const FollowMember& member, Reader::View view,
 }  // namespace
 
 absl::Status MirrorSource(const FollowMember& member, std::int64_t* behind_before) {
-  absl::StatusOr<Reader::View> view = member.replica.Read();
-  if (!view.ok()) return view.status();
-  const stelepb::FollowState state = (*view)->follow();
+  STELE_TRY_ASSIGN(Reader::View view, member.replica.Read());
+  const stelepb::FollowState state = view->follow();
   if (state.copy().has_load()) return DrainCopy(member);
   if (!storage::TakesCopies(state.plan())) return absl::OkStatus();
   if (state.copy().is_missing()) return CopyFromSnapshot(member);
   member.board->set_confirmed_ms(
-      archive::ConfirmedMs(**view, member.board->confirmed_ms()).value_or(0));
-  if (absl::Status verified = VerifySource(member); !verified.ok()) return verified;
-  absl::Status status = CopyNewRevisions(member, *std::move(view), behind_before);
+      archive::ConfirmedMs(*view, member.board->confirmed_ms()).value_or(0));
+  STELE_TRY(VerifySource(member));
+  absl::Status status = CopyNewRevisions(member, std::move(view), behind_before);
   if (status != storage::RevisionDoesNotFitError()) return status;
   return member.Halt(state.plan(),
                      fmt::format("the source's history does not continue revision {} of the copy; "

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "src/base/status_macros.h"
 #include "src/server/rpc/errors.h"
 
 namespace stele::server {
@@ -16,7 +17,7 @@ ProposalWindow::ProposalWindow(const FollowMember* member, std::size_t commands_
     : member_(*member), commands_max_(commands_max), wakeup_(member->replica.host->MakeWakeup()) {}
 
 absl::Status ProposalWindow::Add(stelepb::FollowCommand change) {
-  if (absl::Status status = AwaitFewerThan(commands_max_); !status.ok()) return status;
+  STELE_TRY(AwaitFewerThan(commands_max_));
   stelepb::Command command;
   *command.mutable_follow() = std::move(change);
   command.mutable_caller()->set_server(true);

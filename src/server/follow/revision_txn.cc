@@ -3,6 +3,8 @@
 #include <utility>
 #include <vector>
 
+#include "src/base/status_macros.h"
+
 namespace stele::server {
 namespace {
 
@@ -27,11 +29,10 @@ absl::Status ForEachEvent(const storage::ReadView& view, const storage::EventBat
   for (const storage::Event& event : batch.events) visit(event);
   const std::string_view all("\0", 1);
   for (std::optional<std::uint32_t> sub = 0; batch.too_large && sub;) {
-    const auto part =
-        view.ReadRevisionPart(all, all, {batch.revision, *sub}, /*with_prev_kv=*/false, kPartBytes);
-    if (!part.ok()) return part.status();
-    for (const storage::Event& event : part->events) visit(event);
-    sub = part->next_sub;
+    STELE_TRY_ASSIGN(const auto part, view.ReadRevisionPart(all, all, {batch.revision, *sub},
+                                                            /*with_prev_kv=*/false, kPartBytes));
+    for (const storage::Event& event : part.events) visit(event);
+    sub = part.next_sub;
   }
   return absl::OkStatus();
 }
@@ -72,7 +73,7 @@ absl::StatusOr<etcdserverpb::RangeResponse> RangeOf(const storage::ReadView& vie
   request.set_keys_only(true);
   request.set_limit(1);
   etcdserverpb::RangeResponse response;
-  if (absl::Status status = view.Range(request, &response); !status.ok()) return status;
+  STELE_TRY(view.Range(request, &response));
   return response;
 }
 

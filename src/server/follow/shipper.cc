@@ -5,6 +5,7 @@
 
 #include "absl/strings/match.h"
 #include "fmt/format.h"
+#include "src/base/status_macros.h"
 #include "src/server/follow/fence.h"
 #include "src/server/follow/mirror.h"
 #include "src/server/follow/switch_rules.h"
@@ -44,20 +45,19 @@ absl::Status Shipper::Run() {
 }
 
 absl::Status Shipper::Unfreeze() const {
-  const absl::StatusOr<SourceState> source = ReadSourceState(member_, kSourceTimeout);
-  if (!source.ok()) return source.status();
-  if (source->IsFrozenByOther(member_.Plan())) {
+  STELE_TRY_ASSIGN(const SourceState source, ReadSourceState(member_, kSourceTimeout));
+  if (source.IsFrozenByOther(member_.Plan())) {
     return absl::FailedPreconditionError("it has a CORRUPT alarm that is not this cluster's");
   }
   const absl::Status status = member_.Amend([&](stelepb::FollowPlan* plan) {
-    if (!ShipsToSource(*plan) || !source->Has(plan->fence()) ||
+    if (!ShipsToSource(*plan) || !source.Has(plan->fence()) ||
         plan->request().action() == stelepb::FollowRequest::FINISH) {
       return false;
     }
     ReplaceFence(member_.replica.host->RandomId(), plan);
     return true;
   });
-  return status.ok() ? LiftDeadFences(member_, *source, member_.Plan()) : status;
+  return status.ok() ? LiftDeadFences(member_, source, member_.Plan()) : status;
 }
 
 // An earlier leader may have missed that its last write got another revision.
@@ -139,9 +139,8 @@ absl::Status Shipper::ShipSome(const storage::ReadView& view) {
     }
     revisions.push_back(*std::move(made));
   }
-  const absl::Status granted =
-      AfterWrite(ShipGrants(member_, wanted, &source_leases_, kSourceTimeout));
-  return granted.ok() ? Send(revisions) : granted;
+  STELE_TRY(AfterWrite(ShipGrants(member_, wanted, &source_leases_, kSourceTimeout)));
+  return Send(revisions);
 }
 
 absl::Status Shipper::AfterWrite(absl::Status status) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "proto/rpc.pb.h"
+#include "src/base/status_macros.h"
 #include "src/storage/backup/backup_state.h"
 #include "src/storage/etcd/snapshot_hash.h"
 #include "src/storage/synced_file.h"
@@ -31,11 +32,10 @@ struct Download {
 absl::StatusOr<std::uint64_t> SaveStream(SourceStream* stream, storage::FileSystem* fs,
                                          const std::string& path,
                                          const Source::Progress& progress) {
-  const auto file = storage::SyncedFile::Create(fs, path);
-  if (!file.ok()) return file.status();
+  STELE_TRY_ASSIGN(const auto file, storage::SyncedFile::Create(fs, path));
   etcdserverpb::SnapshotResponse response;
   for (absl::Duration silent; silent < kDownloadStallMax;) {
-    const std::uint64_t done = (*file)->size();
+    const std::uint64_t done = file->size();
     absl::Status status = progress(done, done + response.remaining_bytes());
     if (!status.ok()) return status;
     const auto message = stream->Next(kDownloadWait);
@@ -44,7 +44,7 @@ absl::StatusOr<std::uint64_t> SaveStream(SourceStream* stream, storage::FileSyst
     silent = message->has_value() ? absl::ZeroDuration() : silent + kDownloadWait;
     if (!message->has_value()) continue;
     if (!response.ParseFromString(**message)) return absl::DataLossError("not a snapshot");
-    if (status = (*file)->Append(response.blob()); !status.ok()) return status;
+    if (status = file->Append(response.blob()); !status.ok()) return status;
   }
   return absl::DeadlineExceededError("the source has stopped sending its snapshot");
 }
@@ -55,24 +55,22 @@ absl::StatusOr<std::unique_ptr<SourceCopy>> DownloadSnapshot(SourceStream* strea
                                                              storage::FileSystem* fs,
                                                              const std::string& dir,
                                                              const Source::Progress& progress) {
-  if (absl::Status made = fs->CreateDir(dir); !made.ok()) return made;
+  STELE_TRY(fs->CreateDir(dir));
   const auto download = std::make_shared<Download>(fs, dir);
   const std::string path = dir + "/snapshot";
   const absl::StatusOr<std::uint64_t> size = SaveStream(stream, fs, path, progress);
   if (!size.ok()) return size.status();
   if (!storage::BoltFile::IsAt(fs, path)) {
-    absl::StatusOr<std::shared_ptr<storage::Engine>> engine = storage::OpenBackupEngine(fs, path);
-    if (!engine.ok()) return engine.status();
-    download->engine = *std::move(engine);
+    STELE_TRY_ASSIGN(std::shared_ptr<storage::Engine> engine, storage::OpenBackupEngine(fs, path));
+    download->engine = std::move(engine);
     return CopyOfStore(download->engine->Snapshot(), download->engine->Stats().change_bytes,
                        download);
   }
-  const auto hash = storage::HashEtcdSnapshot(fs, path, [](std::uint64_t /*bytes*/) {});
-  if (!hash.ok()) return hash.status();
-  if (hash->stated != hash->computed) return absl::DataLossError("the snapshot's hash is wrong");
-  absl::StatusOr<storage::BoltFile> file = storage::BoltFile::Open(fs, path);
-  if (!file.ok()) return file.status();
-  return CopyOfEtcd(*std::move(file), download);
+  STELE_TRY_ASSIGN(const auto hash,
+                   storage::HashEtcdSnapshot(fs, path, [](std::uint64_t /*bytes*/) {}));
+  if (hash.stated != hash.computed) return absl::DataLossError("the snapshot's hash is wrong");
+  STELE_TRY_ASSIGN(storage::BoltFile file, storage::BoltFile::Open(fs, path));
+  return CopyOfEtcd(std::move(file), download);
 }
 
 }  // namespace stele::server

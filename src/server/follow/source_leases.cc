@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "src/base/status_macros.h"
 #include "src/storage/mvcc/errors.h"
 
 namespace stele::server {
@@ -31,14 +32,13 @@ absl::StatusOr<bool> RevokeOtherGrant(const FollowMember& member, std::int64_t l
   etcdserverpb::LeaseTimeToLiveRequest request;
   request.set_id(lease);
   request.set_keys(true);
-  const auto found = member.Call<etcdserverpb::LeaseTimeToLiveResponse>(
-      {"/etcdserverpb.Lease/LeaseTimeToLive", request.SerializeAsString(), timeout});
-  if (!found.ok()) return found.status();
-  if (found->grantedttl() == ttl_seconds) return true;
-  if (!found->keys().empty()) return false;
-  const absl::Status status =
-      FirstFailure(member.CallAll({RevokeCall(lease, timeout)}), storage::LeaseNotFoundError());
-  if (!status.ok()) return status;
+  STELE_TRY_ASSIGN(const auto found, member.Call<etcdserverpb::LeaseTimeToLiveResponse>(
+                                         {"/etcdserverpb.Lease/LeaseTimeToLive",
+                                          request.SerializeAsString(), timeout}));
+  if (found.grantedttl() == ttl_seconds) return true;
+  if (!found.keys().empty()) return false;
+  STELE_TRY(
+      FirstFailure(member.CallAll({RevokeCall(lease, timeout)}), storage::LeaseNotFoundError()));
   return true;
 }
 
@@ -72,16 +72,14 @@ absl::StatusOr<LeaseIds> ListSourceLeases(const FollowMember& member, absl::Dura
   std::set<std::uint64_t> current_members;
   for (int lists = 1; lists <= kListsMax; ++lists) {
     for (int i = 0; i < lists; ++i) {
-      const auto barrier = member.Barrier(timeout);
-      if (!barrier.ok()) return barrier.status();
-      current_members.insert(barrier->member_id());
+      STELE_TRY_ASSIGN(const auto barrier, member.Barrier(timeout));
+      current_members.insert(barrier.member_id());
     }
-    const auto listed = member.Call<etcdserverpb::LeaseLeasesResponse>(
-        {"/etcdserverpb.Lease/LeaseLeases", "", timeout});
-    if (!listed.ok()) return listed.status();
-    if (!current_members.contains(listed->header().member_id())) continue;
+    STELE_TRY_ASSIGN(const auto listed, member.Call<etcdserverpb::LeaseLeasesResponse>(
+                                            {"/etcdserverpb.Lease/LeaseLeases", "", timeout}));
+    if (!current_members.contains(listed.header().member_id())) continue;
     LeaseIds leases;
-    for (const etcdserverpb::LeaseStatus& lease : listed->leases()) leases.insert(lease.id());
+    for (const etcdserverpb::LeaseStatus& lease : listed.leases()) leases.insert(lease.id());
     return leases;
   }
   return absl::UnavailableError("another member has listed the leases");
@@ -103,10 +101,9 @@ absl::StatusOr<LeaseTtls> ReadSourceTtls(const FollowMember& member, const Lease
 
 absl::StatusOr<LeaseTtls> ListSourceTtls(const FollowMember& member, LeaseTtls known,
                                          absl::Duration timeout) {
-  absl::StatusOr<LeaseIds> unknown = ListSourceLeases(member, timeout);
-  if (!unknown.ok()) return unknown.status();
-  std::erase_if(known, [&](const auto& lease) { return unknown->erase(lease.first) == 0; });
-  absl::StatusOr<LeaseTtls> ttls = ReadSourceTtls(member, *unknown, timeout);
+  STELE_TRY_ASSIGN(LeaseIds unknown, ListSourceLeases(member, timeout));
+  std::erase_if(known, [&](const auto& lease) { return unknown.erase(lease.first) == 0; });
+  absl::StatusOr<LeaseTtls> ttls = ReadSourceTtls(member, unknown, timeout);
   if (ttls.ok()) ttls->merge(known);
   return ttls;
 }
@@ -158,9 +155,8 @@ absl::Status ShipGrants(const FollowMember& member, const LeaseTtls& wanted, Lea
   for (const auto& [id, ttl_seconds] : wanted) {
     if (const auto there = at_source->find(id); there != at_source->end()) {
       if (there->second == ttl_seconds) continue;
-      const absl::StatusOr<bool> is_free = RevokeOtherGrant(member, id, ttl_seconds, timeout);
-      if (!is_free.ok()) return is_free.status();
-      if (!*is_free) continue;
+      STELE_TRY_ASSIGN(const bool is_free, RevokeOtherGrant(member, id, ttl_seconds, timeout));
+      if (!is_free) continue;
     }
     lacking[id] = (*at_source)[id] = ttl_seconds;
   }
@@ -188,22 +184,19 @@ absl::Status ShipLeasesAndCompaction(const FollowMember& member, LeaseTtls* at_s
 }
 
 absl::Status RevokeForeignSessions(const FollowMember& member) {
-  absl::StatusOr<LeaseIds> foreign = ListSourceLeases(member, kSourceTimeout);
-  if (!foreign.ok()) return foreign.status();
-  for (const storage::LeaseChange& lease : member.View()->Leases()) foreign->erase(lease.id);
-  const absl::StatusOr<LeaseTtls> ttls = ReadSourceTtls(member, *foreign, kSourceTimeout);
-  if (!ttls.ok()) return ttls.status();
+  STELE_TRY_ASSIGN(LeaseIds foreign, ListSourceLeases(member, kSourceTimeout));
+  for (const storage::LeaseChange& lease : member.View()->Leases()) foreign.erase(lease.id);
+  STELE_TRY_ASSIGN(const LeaseTtls ttls, ReadSourceTtls(member, foreign, kSourceTimeout));
   std::vector<SourceCall> calls;
-  for (const auto& [id, ttl_seconds] : *ttls) {
+  for (const auto& [id, ttl_seconds] : ttls) {
     if (absl::Seconds(ttl_seconds) < kLongLease) calls.push_back(RevokeCall(id, kSourceTimeout));
   }
   return FirstFailure(member.CallAll(std::move(calls)), storage::LeaseNotFoundError());
 }
 
 absl::Status LeaseUpkeep::Renew(const FollowMember& member, absl::Duration timeout) {
-  const absl::StatusOr<LeaseIds> leases = ListSourceLeases(member, timeout);
-  if (!leases.ok()) return leases.status();
-  std::erase_if(due_, [&](const auto& lease) { return !leases->contains(lease.first); });
+  STELE_TRY_ASSIGN(const LeaseIds leases, ListSourceLeases(member, timeout));
+  std::erase_if(due_, [&](const auto& lease) { return !leases.contains(lease.first); });
   const absl::Duration now = member.Now();
   // The source may get a later grant of the same ID with a shorter TTL.
   for (const storage::LeaseChange& lease : member.View()->Leases()) {
@@ -212,7 +205,7 @@ absl::Status LeaseUpkeep::Renew(const FollowMember& member, absl::Duration timeo
     due->second = std::min(due->second, now + absl::Seconds(lease.ttl_seconds) / 4);
   }
   std::vector<SourceCall> calls;
-  for (const std::int64_t lease : *leases) {
+  for (const std::int64_t lease : leases) {
     if (due_.try_emplace(lease, now).first->second <= now) {
       calls.push_back(RenewalCall(lease, timeout));
     }

@@ -7,6 +7,7 @@
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/base/prefix.h"
+#include "src/base/status_macros.h"
 #include "src/server/follow/fence.h"
 #include "src/server/follow/switch_rules.h"
 #include "src/storage/archive/source_time.h"
@@ -40,9 +41,8 @@ absl::Status WatchFollowed(const FollowMember& member, const SourceState& source
 // has never had one.
 absl::Status GuardFormerSource(const FollowMember& member, const SourceState& source) {
   // The plan must be later than what was seen, or the source may have been promoted since.
-  const absl::StatusOr<Reader::View> view = member.replica.Read();
-  if (!view.ok()) return view.status();
-  const FollowPlan& plan = (*view)->follow().plan();
+  STELE_TRY_ASSIGN(const Reader::View view, member.replica.Read());
+  const FollowPlan& plan = view->follow().plan();
   if (plan.phase() != FollowPlan::PROMOTED || plan.is_finished() || ShipsToSource(plan)) {
     return absl::OkStatus();
   }
@@ -91,11 +91,10 @@ absl::Status CloseSpanIfCurrent(const FollowMember& member) {
 // Whether the source's log is shorter than the recorded one can be. `barrier` was read just now.
 absl::StatusOr<bool> HasNewLog(const FollowMember& member, const FollowPlan& plan,
                                const etcdserverpb::ResponseHeader& barrier) {
-  const auto status = member.SourceStatus(kPollTimeout);
-  if (!status.ok()) return status.status();
-  if (status->header().member_id() != barrier.member_id()) return false;
-  const auto surplus = static_cast<std::int64_t>(status->raftappliedindex()) - barrier.revision();
-  return status->raftappliedindex() < plan.source_index() ||
+  STELE_TRY_ASSIGN(const auto status, member.SourceStatus(kPollTimeout));
+  if (status.header().member_id() != barrier.member_id()) return false;
+  const auto surplus = static_cast<std::int64_t>(status.raftappliedindex()) - barrier.revision();
+  return status.raftappliedindex() < plan.source_index() ||
          (plan.has_source_surplus() && surplus < plan.source_surplus());
 }
 
@@ -188,12 +187,11 @@ void SourcePosition::RecordIn(FollowPlan* plan) const {
 // The index is read before the revision, so that the surplus is not too high.
 absl::StatusOr<SourcePosition> ReadSourcePosition(const FollowMember& member) {
   const absl::StatusOr<SourceState> source = ReadSourceState(member, kSourceTimeout);
-  const auto barrier = source.ok() ? member.Barrier() : source.status();
-  if (!barrier.ok()) return barrier.status();
-  SourcePosition position{barrier->cluster_id(), source->applied_index, std::nullopt};
+  STELE_TRY_ASSIGN(const auto barrier, source.ok() ? member.Barrier() : source.status());
+  SourcePosition position{barrier.cluster_id(), source->applied_index, std::nullopt};
   // A Stele skips revisions when it loads a copy or is promoted by force.
   if (!source->is_stele) {
-    position.surplus = static_cast<std::int64_t>(source->applied_index) - barrier->revision();
+    position.surplus = static_cast<std::int64_t>(source->applied_index) - barrier.revision();
   }
   return position;
 }

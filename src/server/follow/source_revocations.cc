@@ -10,6 +10,7 @@
 #include "spdlog/spdlog.h"
 #include "src/base/pki/authorities.h"
 #include "src/base/pki/setting_names.h"
+#include "src/base/status_macros.h"
 
 namespace stele::server {
 namespace {
@@ -34,17 +35,15 @@ absl::Status RevokeHere(const FollowMember& member, const std::string& user,
   for (const auto& [name, record] : here.clients) {
     if (record.user() != user) continue;
     revocation.set_key_id(record.key_id());
-    absl::Status status = replica.Put(pki::kRevokedIdsPrefix + pki::IdOfClientSetting(name),
-                                      revocation.SerializeAsString());
-    if (status.ok()) status = replica.Remove(name);
-    if (!status.ok()) return status;
+    STELE_TRY(replica.Put(pki::kRevokedIdsPrefix + pki::IdOfClientSetting(name),
+                          revocation.SerializeAsString()));
+    STELE_TRY(replica.Remove(name));
   }
   revocation.clear_key_id();
   revocation.set_generation(std::max(generation, here.revoked.GenerationOf(user) + 1));
   const std::string value = revocation.SerializeAsString();
-  const absl::Status noted =
-      replica.Put(CopiesPrefix(member.Plan().source_cluster_id()) + user, value);
-  return noted.ok() ? replica.Put(pki::kRevokedUsersPrefix + user, value) : noted;
+  STELE_TRY(replica.Put(CopiesPrefix(member.Plan().source_cluster_id()) + user, value));
+  return replica.Put(pki::kRevokedUsersPrefix + user, value);
 }
 
 // The generations of the source's revocations under this prefix, by user.
@@ -70,17 +69,15 @@ absl::Status CopyRevocations(const FollowMember& member) {
   if (!FindSetting(*member.View(), pki::kAuthoritiesSetting)) return absl::OkStatus();
   const auto revoked = GenerationsAtSource(member, pki::kRevokedUsersPrefix);
   if (!revoked.ok() || revoked->empty()) return revoked.status();
-  auto copies = GenerationsAtSource(member, CopiesPrefix(member.replica.facts->cluster_id()));
-  if (!copies.ok()) return copies.status();
+  STELE_TRY_ASSIGN(auto copies,
+                   GenerationsAtSource(member, CopiesPrefix(member.replica.facts->cluster_id())));
   for (const auto& [user, generation] : *revoked) {
     // The generations of two sites cannot be compared, because they come from different clocks.
     const std::string seen = absl::StrCat("follow/", pki::kRevokedUsersPrefix, user);
     const std::string value = std::to_string(generation);
     if (FindSetting(*member.View(), seen).value_or(stelepb::Setting()).value() == value) continue;
-    absl::Status status =
-        (*copies)[user] == generation ? absl::OkStatus() : RevokeHere(member, user, generation);
-    if (status.ok()) status = member.replica.Put(seen, value);
-    if (!status.ok()) return status;
+    STELE_TRY(copies[user] == generation ? absl::OkStatus() : RevokeHere(member, user, generation));
+    STELE_TRY(member.replica.Put(seen, value));
   }
   return absl::OkStatus();
 }

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "src/base/pki/setting_names.h"
+#include "src/base/status_macros.h"
 #include "src/server/follow/source_metrics.h"
 #include "src/server/follow/users_check.h"
 #include "src/storage/auth/auth_errors.h"
@@ -30,19 +31,17 @@ absl::Status ProposeUsers(const FollowMember& member, const storage::ReadView& b
 
 absl::StatusOr<UsersVersion> ReadUsersVersion(const FollowMember& member, absl::Duration timeout) {
   if (!FollowsEtcd(member.Plan())) {
-    const auto status = member.Call<etcdserverpb::AuthStatusResponse>(
-        {"/etcdserverpb.Auth/AuthStatus", "", timeout});
-    if (!status.ok()) return status.status();
-    return UsersVersion{status->enabled(), status->authrevision()};
+    STELE_TRY_ASSIGN(const auto status, member.Call<etcdserverpb::AuthStatusResponse>(
+                                            {"/etcdserverpb.Auth/AuthStatus", "", timeout}));
+    return UsersVersion{status.enabled(), status.authrevision()};
   }
   const std::string page = member.source->MetricsPage(kAnyEndpoint, timeout / 2).value_or("");
   UsersVersion version{
       true, static_cast<std::uint64_t>(SumOfMetric(page, "etcd_debugging_auth_revision"))};
   // Turning authentication off raises the revision, and turning it on does not.
   if (version.Matches(*member.View())) return version;
-  const absl::StatusOr<bool> is_on = IsSourceAuthOn(member, timeout);
-  if (!is_on.ok()) return is_on.status();
-  version.is_enabled = *is_on;
+  STELE_TRY_ASSIGN(const bool is_on, IsSourceAuthOn(member, timeout));
+  version.is_enabled = is_on;
   return version;
 }
 
@@ -58,10 +57,9 @@ absl::Status TakeUsers(const FollowMember& member, const storage::ReadView& befo
   // No operator of this cluster has decided that, so a member with --init is to report it.
   if (!users.enabled() && FindSetting(before, pki::kAuthInitializedSetting) &&
       before.auth().enabled()) {
-    absl::Status removed = member.replica.Remove(pki::kAuthInitializedSetting);
-    if (!removed.ok()) return removed;
+    STELE_TRY(member.replica.Remove(pki::kAuthInitializedSetting));
   }
-  if (absl::Status status = ProposeUsers(member, before, users); !status.ok()) return status;
+  STELE_TRY(ProposeUsers(member, before, users));
   return member.Amend([&](stelepb::FollowPlan* plan) {
     plan->clear_awaits_users();
     return member.View()->auth().revision() == users.revision();
@@ -75,54 +73,52 @@ absl::Status TakeUsersWithoutHashes(const FollowMember& member, const storage::R
     plan->set_awaits_users(true);
     return storage::TakesCopies(*plan);
   };
-  absl::Status status = member.Amend(await_hashes);
-  if (status.ok()) status = ProposeUsers(member, before, users);
-  return status.ok() ? member.Amend(await_hashes) : status;
+  STELE_TRY(member.Amend(await_hashes));
+  STELE_TRY(ProposeUsers(member, before, users));
+  return member.Amend(await_hashes);
 }
 
 absl::Status RefreshUsers(const FollowMember& member, std::optional<absl::Duration> limit) {
   const Reader::View before = member.View();
-  const auto version = ReadUsersVersion(member, kSourceTimeout);
-  if (!version.ok()) return version.status();
-  if (version->revision != 0 && version->Matches(*before) && before->auth().users().empty() &&
+  STELE_TRY_ASSIGN(const auto version, ReadUsersVersion(member, kSourceTimeout));
+  if (version.revision != 0 && version.Matches(*before) && before->auth().users().empty() &&
       !before->follow().plan().awaits_users() && before->auth().roles().empty()) {
     return absl::OkStatus();
   }
   const auto copy = member.DownloadCopy("downloading a snapshot for its users", limit);
-  const absl::StatusOr<CopyHead> head = copy.ok() ? (*copy)->Head() : copy.status();
-  if (!head.ok()) return head.status();
-  if (head->users.revision() < version->revision) {
+  STELE_TRY_ASSIGN(const CopyHead head, copy.ok() ? (*copy)->Head() : copy.status());
+  if (head.users.revision() < version.revision) {
     return absl::UnavailableError("the snapshot lacks the latest change of users");
   }
-  return TakeUsers(member, *before, head->users);
+  return TakeUsers(member, *before, head.users);
 }
 
 absl::Status UsersUpkeep::Run(const FollowMember& member) {
   const absl::Duration began = member.Now();
   const auto barrier = member.Barrier();
-  const auto version = barrier.ok() ? ReadUsersVersion(member, kSourceTimeout) : barrier.status();
-  if (!version.ok()) return version.status();
+  STELE_TRY_ASSIGN(const auto version,
+                   barrier.ok() ? ReadUsersVersion(member, kSourceTimeout) : barrier.status());
   const auto versions = [&] {
-    return std::tuple(version->is_enabled, version->revision, member.View()->auth().revision());
+    return std::tuple(version.is_enabled, version.revision, member.View()->auth().revision());
   };
   // A forwarded change reaches this cluster a moment after the source.
-  const auto matches = [wanted = *version](const auto& view) { return wanted.Matches(view); };
+  const auto matches = [wanted = version](const auto& view) { return wanted.Matches(view); };
   const bool has_changed =
       !member.AwaitView(matches, absl::Milliseconds(200)).ok() && copied_ != versions();
-  const bool may_have_changed = version->is_enabled && version->revision == 0;
+  const bool may_have_changed = version.is_enabled && version.revision == 0;
   // A snapshot of a large source may be minutes away.
-  if ((has_changed && version->is_enabled) || (may_have_changed && began >= blind_check_due_)) {
+  if ((has_changed && version.is_enabled) || (may_have_changed && began >= blind_check_due_)) {
     const Reader::View view = member.View();
     const storage::AuthState& auth = view->auth();
     blind_check_due_ = began + absl::Seconds(5) +
                        absl::Milliseconds(50 * (auth.users().size() + auth.roles().size()));
-    if (absl::Status status = member.users->AwaitConfirmed(); !status.ok()) return status;
+    STELE_TRY(member.users->AwaitConfirmed());
   }
-  const bool is_copy_due = (has_changed && !version->Matches(*member.View())) ||
+  const bool is_copy_due = (has_changed && !version.Matches(*member.View())) ||
                            member.Plan().awaits_users() ||
                            (may_have_changed && began >= blind_copy_due_);
   if (!is_copy_due) return absl::OkStatus();
-  if (absl::Status status = RefreshUsers(member); !status.ok()) return status;
+  STELE_TRY(RefreshUsers(member));
   copied_ = versions();
   const absl::Duration pause =
       absl::Seconds(member.replica.facts->store_bytes() / kBlindBytesPerSecond);

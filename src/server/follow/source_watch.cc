@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "src/base/status_macros.h"
 #include "src/storage/mvcc/errors.h"
 
 namespace stele::server {
@@ -19,10 +20,9 @@ SourceWatch::SourceWatch(const FollowMember& member, std::int64_t from) {
 
 absl::StatusOr<std::optional<etcdserverpb::WatchResponse>> SourceWatch::Next(
     absl::Duration patience) {
-  const absl::StatusOr<std::optional<std::string>> message = stream_->Next(patience);
-  if (!message.ok()) return message.status();
+  STELE_TRY_ASSIGN(const std::optional<std::string> message, stream_->Next(patience));
   std::optional<etcdserverpb::WatchResponse> response(std::in_place);
-  if (!response->ParseFromString(message->value_or(""))) {
+  if (!response->ParseFromString(message.value_or(""))) {
     return absl::InternalError("a malformed response");
   }
   if (response->compact_revision() > 0) return storage::CompactedError();
@@ -38,7 +38,7 @@ absl::StatusOr<bool> HasEvent(const storage::ReadView& view, const mvccpb::Event
   request.set_key(event.kv().key());
   request.set_revision(event.kv().mod_revision());
   etcdserverpb::RangeResponse found;
-  if (absl::Status status = view.Range(request, &found); !status.ok()) return status;
+  STELE_TRY(view.Range(request, &found));
   if (event.type() == mvccpb::Event::DELETE) return found.kvs().empty();
   return !found.kvs().empty() && found.kvs(0).SerializeAsString() == event.kv().SerializeAsString();
 }

@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "src/base/status_macros.h"
 #include "src/server/follow/source_copy.h"
 #include "src/storage/mvcc/key_codec.h"
 #include "src/storage/mvcc/meta_keys.h"
@@ -43,10 +44,9 @@ class StoreSnapshotCopy final : public SourceCopy {
   }
 
   absl::StatusOr<std::int64_t> ForEachChange(Visit visit) const override {
-    const absl::StatusOr<storage::StoredState> state = State();
-    if (!state.ok()) return state.status();
+    STELE_TRY_ASSIGN(const storage::StoredState state, State());
     std::string end;
-    storage::EncodeRevisionKey({state->current_revision + 1, 0}, &end);
+    storage::EncodeRevisionKey({state.current_revision + 1, 0}, &end);
     const auto changes = store_->NewIterator(storage::Family::kRev, end);
     for (changes->Seek(""); changes->Valid(); changes->Next()) {
       storage::Revision revision;
@@ -60,17 +60,16 @@ class StoreSnapshotCopy final : public SourceCopy {
       storage::FillKeyValue(change.key, change.meta, event.mutable_kv());
       event.mutable_kv()->set_mod_revision(revision.main);
       event.mutable_kv()->set_value(change.value.data(), change.value.size());
-      if (absl::Status status = visit(revision, &event); !status.ok()) return status;
+      STELE_TRY(visit(revision, &event));
     }
     if (!changes->status().ok()) return changes->status();
-    return state->current_revision;
+    return state.current_revision;
   }
 
  private:
   absl::StatusOr<storage::StoredState> State() const {
-    const auto bytes = store_->Get(storage::Family::kMeta, storage::kStateKey);
-    if (!bytes.ok()) return bytes.status();
-    return storage::DecodeStoredState(bytes->value_or(""));
+    STELE_TRY_ASSIGN(const auto bytes, store_->Get(storage::Family::kMeta, storage::kStateKey));
+    return storage::DecodeStoredState(bytes.value_or(""));
   }
 
   const std::shared_ptr<const void> owner_;

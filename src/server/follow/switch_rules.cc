@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "src/base/status_macros.h"
 #include "src/storage/tables/follow_rules.h"
 
 namespace stele::server {
@@ -121,9 +122,7 @@ absl::StatusOr<FollowPlan> PlanWithRequest(const FollowPlan& plan, const FollowR
   }
   if (request.action() >= FollowRequest::DEMOTE) return PlanForFollower(plan, request);
   if (request.id() == plan.request().id() || request.id() == plan.answered_request()) return plan;
-  if (absl::Status status = CheckOperatorRequest(plan, request.action()); !status.ok()) {
-    return status;
-  }
+  STELE_TRY(CheckOperatorRequest(plan, request.action()));
   FollowPlan next = plan;
   *next.mutable_request() = request;
   return next;

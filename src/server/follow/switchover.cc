@@ -7,6 +7,7 @@
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/base/prefix.h"
+#include "src/base/status_macros.h"
 #include "src/server/follow/comparison.h"
 #include "src/server/follow/fence.h"
 #include "src/server/follow/source_leases.h"
@@ -134,12 +135,11 @@ absl::Status Switchover::PreparePromotion(const stelepb::FollowPlan& plan) {
   if (source->IsFrozenByOther(plan)) {
     return Obstacle("the source is frozen, or has a CORRUPT alarm");
   }
-  if (absl::Status own = RequireNoOtherKeeper(member_, source->is_stele); !own.ok()) return own;
-  const absl::StatusOr<double> quota = AwaitUnusedSource(plan.request().ignores_clients());
-  if (!quota.ok()) return quota.status();
+  STELE_TRY(RequireNoOtherKeeper(member_, source->is_stele));
+  STELE_TRY_ASSIGN(const double quota, AwaitUnusedSource(plan.request().ignores_clients()));
   // In etcd, a NOSPACE alarm undoes the freeze.
   if (source->is_out_of_space ||
-      (*quota > 0 && static_cast<double>(source->bytes) > kQuotaShareMax * *quota)) {
+      (quota > 0 && static_cast<double>(source->bytes) > kQuotaShareMax * quota)) {
     return Obstacle("the source is near its quota; compact and defragment it first");
   }
   if (quota_bytes_ > 0 && static_cast<double>(member_.replica.facts->store_bytes()) >
@@ -161,9 +161,8 @@ absl::Status Switchover::PreparePromotion(const stelepb::FollowPlan& plan) {
     if (status.ok()) status = LeaseUpkeep().Renew(member_, kSourceTimeout);
   }
   if (status.ok()) status = CopySourceLeases(member_, /*rereads_ttls=*/true, kSourceTimeout);
-  const auto barrier = status.ok() ? member_.Barrier() : status;
-  if (!barrier.ok()) return barrier.status();
-  return member_.AwaitRevision(barrier->revision(), kHoldMax).ok()
+  STELE_TRY_ASSIGN(const auto barrier, status.ok() ? member_.Barrier() : status);
+  return member_.AwaitRevision(barrier.revision(), kHoldMax).ok()
              ? absl::OkStatus()
              : Obstacle("the copy lags behind the source");
 }
@@ -224,14 +223,14 @@ absl::Status Switchover::PrepareForce(const stelepb::FollowPlan& plan) {
         "without --follow, this cluster can neither check that the other one is lost nor freeze "
         "it; restart the members with its URLs first");
   }
-  if (absl::Status own = RequireNoOtherKeeper(member_, false); !own.ok()) return own;
+  STELE_TRY(RequireNoOtherKeeper(member_, false));
   const absl::Status answer = member_.Barrier().status();
   if (IsRefusal(answer) || LacksRootRole(answer)) {
     return Prefix("the source is running, and could not be frozen; correct this, or shut it down: ",
                   Obstacle(std::string(answer.message())));
   }
   if (!answer.ok()) {
-    if (absl::Status lost = RequireLostForAll(plan); !lost.ok()) return lost;
+    STELE_TRY(RequireLostForAll(plan));
   }
   if (answer.ok() && plan.phase() == stelepb::FollowPlan::DEMOTED) {
     return Obstacle("the cluster that has replaced this one is serving; shut it down first");
@@ -278,16 +277,15 @@ absl::Duration Switchover::TimeLeft() const {
 }
 
 absl::Status Switchover::FreezeSource(const stelepb::FollowPlan& plan) {
-  const auto frozen = RaiseFence(member_, attempt_.is_source_stele, plan, TimeLeft());
-  if (!frozen.ok()) return frozen.status();
-  std::int64_t revision = frozen->header().revision();
-  absl::StatusOr<UsersVersion> users =
-      UsersVersion{frozen->auth_enabled(), frozen->auth_revision()};
+  STELE_TRY_ASSIGN(const auto frozen,
+                   RaiseFence(member_, attempt_.is_source_stele, plan, TimeLeft()));
+  std::int64_t revision = frozen.header().revision();
+  absl::StatusOr<UsersVersion> users = UsersVersion{frozen.auth_enabled(), frozen.auth_revision()};
   if (!attempt_.is_source_stele) {
     const auto barrier = member_.Barrier(TimeLeft());
-    const auto source = barrier.ok() ? ReadSourceState(member_, TimeLeft()) : barrier.status();
-    if (!source.ok()) return source.status();
-    if (!source->Has(plan.fence()) || source->IsFrozenByOther(plan) || source->is_out_of_space) {
+    STELE_TRY_ASSIGN(const auto source,
+                     barrier.ok() ? ReadSourceState(member_, TimeLeft()) : barrier.status());
+    if (!source.Has(plan.fence()) || source.IsFrozenByOther(plan) || source.is_out_of_space) {
       return Obstacle("another program has changed the source's alarms");
     }
     revision = barrier->revision();
@@ -301,7 +299,7 @@ absl::Status Switchover::FreezeSource(const stelepb::FollowPlan& plan) {
     return UsersChangedObstacle();
   }
   LeaseTtls leases;
-  for (const stelepb::CopiedLease& each : frozen->leases()) leases[each.id()] = each.ttl_seconds();
+  for (const stelepb::CopiedLease& each : frozen.leases()) leases[each.id()] = each.ttl_seconds();
   absl::Status status = attempt_.is_source_stele
                             ? TakeLeases(member_, **view, leases)
                             : CopySourceLeases(member_, /*rereads_ttls=*/false, TimeLeft());
@@ -317,13 +315,12 @@ absl::Status Switchover::HandBack() {
   if (status.ok()) status = ShipLeasesAndCompaction(member_, &*listed, **view, TimeLeft());
   // The source must keep each lease for as long as this cluster has promised.
   if (status.ok()) status = LeaseUpkeep().Renew(member_, TimeLeft());
-  const auto barrier = status.ok() ? member_.Barrier(TimeLeft()) : status;
-  if (!barrier.ok()) return barrier.status();
-  if (barrier->revision() != (*view)->current_revision()) {
+  STELE_TRY_ASSIGN(const auto barrier, status.ok() ? member_.Barrier(TimeLeft()) : status);
+  if (barrier.revision() != (*view)->current_revision()) {
     return Obstacle("the source has made a revision of its own");
   }
   member_.board->set_confirmed_ms(member_.NowMs());
-  attempt_.level_revision = barrier->revision();
+  attempt_.level_revision = barrier.revision();
   return absl::OkStatus();
 }
 

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "src/base/status_macros.h"
 #include "src/server/follow/source_metrics.h"
 #include "src/server/rpc/errors.h"
 #include "src/server/runtime/awaited.h"
@@ -41,14 +42,12 @@ absl::StatusOr<std::vector<Response>> GetEach(const FollowMember& member, const 
 
 absl::Status ReadRoles(const FollowMember& member, const storage::AuthState& copy,
                        stelepb::CopiedUsers* source) {
-  const auto list = member.Call<etcdserverpb::AuthRoleListResponse>(
-      {"/etcdserverpb.Auth/RoleList", "", kCheckTimeout});
-  if (!list.ok()) return list.status();
-  const auto roles = GetEach<etcdserverpb::AuthRoleGetResponse>(
-      member, "/etcdserverpb.Auth/RoleGet", list->roles());
-  if (!roles.ok()) return roles.status();
-  auto response = roles->begin();
-  for (const std::string& name : list->roles()) {
+  STELE_TRY_ASSIGN(const auto list, member.Call<etcdserverpb::AuthRoleListResponse>(
+                                        {"/etcdserverpb.Auth/RoleList", "", kCheckTimeout}));
+  STELE_TRY_ASSIGN(const auto roles, GetEach<etcdserverpb::AuthRoleGetResponse>(
+                                         member, "/etcdserverpb.Auth/RoleGet", list.roles()));
+  auto response = roles.begin();
+  for (const std::string& name : list.roles()) {
     authpb::Role& role = *source->add_roles();
     *role.mutable_keypermission() = (response++)->perm();
     // RoleGet makes up the permissions of root.
@@ -62,14 +61,12 @@ absl::Status ReadRoles(const FollowMember& member, const storage::AuthState& cop
 // The users keep the hashes of `copy`.
 absl::Status ReadUsers(const FollowMember& member, const storage::AuthState& copy,
                        stelepb::CopiedUsers* source) {
-  const auto list = member.Call<etcdserverpb::AuthUserListResponse>(
-      {"/etcdserverpb.Auth/UserList", "", kCheckTimeout});
-  if (!list.ok()) return list.status();
-  const auto users = GetEach<etcdserverpb::AuthUserGetResponse>(
-      member, "/etcdserverpb.Auth/UserGet", list->users());
-  if (!users.ok()) return users.status();
-  auto response = users->begin();
-  for (const std::string& name : list->users()) {
+  STELE_TRY_ASSIGN(const auto list, member.Call<etcdserverpb::AuthUserListResponse>(
+                                        {"/etcdserverpb.Auth/UserList", "", kCheckTimeout}));
+  STELE_TRY_ASSIGN(const auto users, GetEach<etcdserverpb::AuthUserGetResponse>(
+                                         member, "/etcdserverpb.Auth/UserGet", list.users()));
+  auto response = users.begin();
+  for (const std::string& name : list.users()) {
     authpb::User& user = *source->add_users();
     if (const authpb::User* const known = copy.FindUser(name)) user = *known;
     user.set_name(name);
@@ -173,40 +170,36 @@ absl::StatusOr<UsersVersion> UsersCheck::ReadVersion(std::int64_t* revision) {
   const bool is_on = member_.View()->auth().enabled();
   if (!is_etcd || (is_on && KnowsAuthStatus())) {
     pace_.OnTaken(is_etcd ? 1 : 0);
-    const auto status =
-        member_.Call<etcdserverpb::AuthStatusResponse>({.path = "/etcdserverpb.Auth/AuthStatus",
-                                                        .request = "",
-                                                        .timeout = kCheckTimeout,
-                                                        .is_known_to_all = true});
-    if (!status.ok()) return status.status();
-    *revision = status->header().revision();
-    return UsersVersion{status->enabled(), status->authrevision()};
+    STELE_TRY_ASSIGN(const auto status, member_.Call<etcdserverpb::AuthStatusResponse>(
+                                            {.path = "/etcdserverpb.Auth/AuthStatus",
+                                             .request = "",
+                                             .timeout = kCheckTimeout,
+                                             .is_known_to_all = true}));
+    *revision = status.header().revision();
+    return UsersVersion{status.enabled(), status.authrevision()};
   }
   pace_.OnTaken(1);
-  const auto barrier = member_.Barrier(kCheckTimeout);
-  if (!barrier.ok()) return barrier.status();
-  *revision = barrier->revision();
-  const absl::StatusOr<bool> is_on_now = is_on ? true : IsSourceAuthOn(member_, kCheckTimeout);
-  if (!is_on_now.ok()) return is_on_now.status();
-  if (!*is_on_now) return UsersVersion{};
+  STELE_TRY_ASSIGN(const auto barrier, member_.Barrier(kCheckTimeout));
+  *revision = barrier.revision();
+  STELE_TRY_ASSIGN(const bool is_on_now, is_on ? true : IsSourceAuthOn(member_, kCheckTimeout));
+  if (!is_on_now) return UsersVersion{};
   pace_.OnTaken(kEntriesPerMetricsPage);
   return ReadUsersVersion(member_, kCheckTimeout);
 }
 
 absl::Status UsersCheck::Compare() {
   std::int64_t revision = 0;
-  const absl::StatusOr<UsersVersion> version = ReadVersion(&revision);
-  if (!version.ok()) return version.status();
-  const auto has_it = [wanted = *version](const storage::ReadView& view) {
+  STELE_TRY_ASSIGN(const UsersVersion version, ReadVersion(&revision));
+  const auto has_it = [wanted = version](const storage::ReadView& view) {
     return view.auth().enabled() && view.auth().revision() >= wanted.revision;
   };
   // A forwarded change reaches this cluster a moment after the source.
   const bool is_current =
-      !version->is_enabled ||
-      (version->revision != 0 &&
+      !version.is_enabled ||
+      (version.revision != 0 &&
        (has_it(*member_.View()) || member_.AwaitView(has_it, absl::Milliseconds(300)).ok()));
   if (!is_current) {
-    if (absl::Status status = TakeChanges(*member_.View(), *version); !status.ok()) return status;
+    STELE_TRY(TakeChanges(*member_.View(), version));
   }
   confirmed_revision_ = revision;
   return absl::OkStatus();
@@ -221,18 +214,16 @@ absl::Status UsersCheck::TakeChanges(const storage::ReadView& before, const User
   }
   const storage::AuthState& copy = before.auth();
   stelepb::CopiedUsers users;
-  absl::Status status = ReadRoles(member_, copy, &users);
-  if (status.ok()) status = ReadUsers(member_, copy, &users);
-  if (!status.ok()) return status;
+  STELE_TRY(ReadRoles(member_, copy, &users));
+  STELE_TRY(ReadUsers(member_, copy, &users));
   if (version.revision == 0) {
     pace_.OnTaken(static_cast<std::uint64_t>(users.users_size()) +
                   static_cast<std::uint64_t>(users.roles_size()));
     if (HasSameUsers(copy, users)) return absl::OkStatus();
   } else {
     std::int64_t revision = 0;
-    const absl::StatusOr<UsersVersion> after = ReadVersion(&revision);
-    if (!after.ok()) return after.status();
-    if (after->revision != version.revision) return storage::FollowStateChangedError();
+    STELE_TRY_ASSIGN(const UsersVersion after, ReadVersion(&revision));
+    if (after.revision != version.revision) return storage::FollowStateChangedError();
   }
   users.set_enabled(true);
   // Open watches are checked again when the revision changes.

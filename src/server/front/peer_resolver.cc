@@ -9,6 +9,8 @@
 #include <thread>
 #include <utility>
 
+#include "src/base/status_macros.h"
+
 namespace stele::server {
 namespace {
 
@@ -70,7 +72,7 @@ PeerResolver::Result PeerResolver::Resolve(std::string_view address) {
   }
   Entry& cached = state_->entries[key];
   if (!cached.in_flight.valid()) {
-    if (absl::Status started = state_->StartLookup(key, &cached); !started.ok()) return started;
+    STELE_TRY(state_->StartLookup(key, &cached));
   }
   Entry entry = cached;
   lock.unlock();

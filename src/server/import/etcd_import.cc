@@ -15,6 +15,7 @@
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/base/monotonic_time.h"
+#include "src/base/status_macros.h"
 #include "src/server/flags/pod_names.h"
 #include "src/server/import/import_check.h"
 #include "src/server/import/import_plan.h"
@@ -249,7 +250,7 @@ class MemberImport {
   // Applies the source's entries, and keeps the result only if it is the source's.
   absl::Status Follow(const stelepb::ImportResponse& source) {
     const stelepb::ImportedState& state = source.state();
-    if (absl::Status fit = CheckFits(state); !fit.ok()) return fit;
+    STELE_TRY(CheckFits(state));
     const std::uint64_t last = state.origin().last_index();
     if (std::cmp_not_equal(source.entries_size(), last - etcd_.applied_index)) {
       return StartEmpty(state, "this member is too far behind");
@@ -278,8 +279,8 @@ class MemberImport {
   }
 
   absl::Status JoinRunning(const stelepb::ImportedState& state) {
-    const absl::Status fit = CheckFits(state);
-    return fit.ok() ? StartEmpty(state, "other members have finished the import") : fit;
+    STELE_TRY(CheckFits(state));
+    return StartEmpty(state, "other members have finished the import");
   }
 
   absl::Status StartEmpty(const stelepb::ImportedState& state, const std::string& why) {
@@ -322,18 +323,15 @@ class MemberImport {
     if (last == etcd_.applied_index) return absl::OkStatus();
     spdlog::info("import: applying the entries {} to {}, which etcd's database lacks",
                  etcd_.applied_index + 1, last);
-    const auto store =
-        storage::StateMachine::Open(deps_.staging->store(), deps_.process->store_options);
-    if (!store.ok()) return store.status();
+    STELE_TRY_ASSIGN(const auto store, storage::StateMachine::Open(deps_.staging->store(),
+                                                                   deps_.process->store_options));
     // etcd's minimum is one and a half election timeouts, in whole heartbeats, rounded up.
     const std::int64_t ticks = 3 * (options_.election_timeout_ms / options_.heartbeat_interval_ms);
     const std::int64_t ttl_seconds_min = (ticks / 2 * options_.heartbeat_interval_ms + 999) / 1000;
     for (std::uint64_t index = etcd_.applied_index; index++ < last;) {
       if (deps_.process->give_up()) return Stopped();
-      const absl::StatusOr<etcdfilespb::Entry> entry = read(index);
-      if (!entry.ok()) return entry.status();
-      absl::Status status = storage::ReplayEtcdEntry(*entry, ttl_seconds_min, store->get());
-      if (!status.ok()) return status;
+      STELE_TRY_ASSIGN(const etcdfilespb::Entry entry, read(index));
+      STELE_TRY(storage::ReplayEtcdEntry(entry, ttl_seconds_min, store.get()));
     }
     return absl::OkStatus();
   }
@@ -386,8 +384,7 @@ absl::Status ImportEtcdData(const Options& options, const EtcdPaths& paths,
   if (!etcd->v2_keys.empty()) {
     spdlog::warn("import: leaving {} keys of the v2 API behind", etcd->v2_keys.size());
   }
-  const auto staging = ImportStaging::Begin(&disk, options.data_dir);
-  if (!staging.ok()) return staging.status();
+  STELE_TRY_ASSIGN(const auto staging, ImportStaging::Begin(&disk, options.data_dir));
   // Before the other members count on this one. The data's own size is known only at the end.
   if (absl::Status space = CheckSpaceForImport(&disk, options, 0); !space.ok()) {
     return advice.Explain(space);
@@ -395,7 +392,7 @@ absl::Status ImportEtcdData(const Options& options, const EtcdPaths& paths,
 
   ImportService service(&*etcd);
   return process.while_serving(&service, [&](const PeerDialer& dialer) {
-    return MemberImport({&options, &process, &dialer, &disk, &*etcd, staging->get(), &service})
+    return MemberImport({&options, &process, &dialer, &disk, &*etcd, staging.get(), &service})
         .Run();
   });
 }

@@ -5,6 +5,7 @@
 
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
+#include "src/base/status_macros.h"
 #include "src/server/recovery/advice.h"
 #include "src/storage/member/import_switch.h"
 #include "src/storage/member/nested_import.h"
@@ -70,10 +71,8 @@ absl::Status CheckWalIsNotAllThatIsLeft(storage::FileSystem* fs, const Options& 
 
 absl::StatusOr<std::unique_ptr<EtcdOrigin>> FindEtcdOrigin(storage::FileSystem* fs,
                                                            Options* options) {
-  absl::Status status = HasNestedImport(fs, options->data_dir)
-                            ? MoveDataOfLastRelease(fs, options)
-                            : CheckWalIsNotAllThatIsLeft(fs, *options);
-  if (!status.ok()) return status;
+  STELE_TRY(HasNestedImport(fs, options->data_dir) ? MoveDataOfLastRelease(fs, options)
+                                                   : CheckWalIsNotAllThatIsLeft(fs, *options));
   const std::string& dir = options->data_dir;
   if (!options->import_etcd_data || !HoldsOnlyEtcdData(fs, dir)) return nullptr;
   if (const std::string nested = DataDir::NestedIn(dir); DataDir::HoldsOwnData(fs, nested)) {
@@ -85,12 +84,12 @@ absl::StatusOr<std::unique_ptr<EtcdOrigin>> FindEtcdOrigin(storage::FileSystem* 
   auto origin = std::make_unique<EtcdOrigin>();
   origin->paths = EtcdPaths::Of(dir, options->wal_dir);
   auto etcd_lock = LockEtcdDir(fs, origin->paths);
-  status = etcd_lock.ok() ? CheckEtcdFilesCanMove(dir + "/member") : etcd_lock.status();
+  absl::Status status =
+      etcd_lock.ok() ? CheckEtcdFilesCanMove(dir + "/member") : etcd_lock.status();
   if (!status.ok()) return RefuseEtcdDir(dir, status.message());
   origin->etcd_lock = *std::move(etcd_lock);
-  auto data_dir = DataDir::OpenUnchecked(fs, dir);
-  if (!data_dir.ok()) return data_dir.status();
-  origin->data_dir = *std::move(data_dir);
+  STELE_TRY_ASSIGN(auto data_dir, DataDir::OpenUnchecked(fs, dir));
+  origin->data_dir = std::move(data_dir);
   // Another process may have imported it before this one got the lock.
   if (!HoldsOnlyEtcdData(fs, dir)) return nullptr;
   return origin;

@@ -98,10 +98,7 @@ AdmissionSurroundings ClusterJoin::WayToOthers() const {
 
 absl::Status ClusterJoin::SeekAdmissionOfOthers(const std::function<bool()>& give_up) {
   const bool founding = replica_.facts().last_index == 0 && bootstrapper_.IsFounder(identity_);
-  if (absl::Status first = founding ? bootstrapper_.AwaitRefusalLifted(give_up) : absl::OkStatus();
-      !first.ok()) {
-    return first;
-  }
+  STELE_TRY(founding ? bootstrapper_.AwaitRefusalLifted(give_up) : absl::OkStatus());
   Admission admission = MakeAdmission(
       founding && options_.initial_members.size() > 1 ? kFoundingPatience : kAdmissionPatience);
   AdmissionWait wait = AdmissionWait::BeginningAt(host_.Now());
@@ -139,7 +136,7 @@ absl::Status ClusterJoin::CarryOut(AdmissionAction action, const Admission& admi
       return bootstrapper_.CheckIsFirstStart();
     case AdmissionAction::kReport:
     case AdmissionAction::kReportAndAdvise:
-      if (!founding) STELE_RETURN_IF_ERROR(CheckOthers(admission, Quorum::kNone));
+      if (!founding) STELE_TRY(CheckOthers(admission, Quorum::kNone));
       ReportWaiting(admission);
       if (action != AdmissionAction::kReport) spdlog::warn("{}", storage_.advice().NoQuorum());
       return absl::OkStatus();
@@ -233,8 +230,8 @@ absl::Status ClusterJoin::FindFormerSelf(std::vector<stelepb::MemberRecord> memb
     const absl::StatusOr<stelepb::MemberList> list = FetchMembers(urls, network_, kListTimeout);
     if (list.ok()) members = {list->members().begin(), list->members().end()};
   }
-  const absl::Status lost = bootstrapper_.FindLostSelf(members);
-  return lost.ok() ? MemberRemovedError() : lost;
+  STELE_TRY(bootstrapper_.FindLostSelf(members));
+  return MemberRemovedError();
 }
 
 absl::Status ClusterJoin::OtherLifeError() const {

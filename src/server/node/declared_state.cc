@@ -6,6 +6,7 @@
 
 #include "absl/strings/ascii.h"
 #include "src/base/pki/setting_names.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/text_file.h"
 #include "src/server/auth/password.h"
 #include "src/server/backup/backup_settings.h"
@@ -99,13 +100,10 @@ bool DeclaredState::Matches(const std::string& password, const std::string& hash
 
 absl::Status DeclaredState::FollowPassword() {
   if (options_.initial_root_password_file.empty()) return absl::OkStatus();
-  const auto password = ReadPasswordFile(options_.initial_root_password_file);
-  if (!password.ok()) return password.status();
-  const bool is_new = *password != password_;
-  if (absl::Status status = is_new ? ApplyIfChanged(*password) : absl::OkStatus(); !status.ok()) {
-    return status;
-  }
-  password_ = *password;
+  STELE_TRY_ASSIGN(const auto password, ReadPasswordFile(options_.initial_root_password_file));
+  const bool is_new = password != password_;
+  STELE_TRY(is_new ? ApplyIfChanged(password) : absl::OkStatus());
+  password_ = password;
   const std::string hash = RootHashOf(*replica_.reader->Serializable());
   if (std::exchange(root_hash_, hash) == hash && !is_new) return absl::OkStatus();
   const absl::Duration due = replica_.host->Now() + (is_new ? absl::ZeroDuration() : kSecretDelay);
@@ -116,23 +114,21 @@ absl::Status DeclaredState::FollowPassword() {
 // Only a change of this pod's file is a decision. A file that merely differs may be older than
 // root's password: the pod awaits its update, or an operator has replaced a leaked password.
 absl::Status DeclaredState::ApplyIfChanged(const std::string& password) const {
-  const absl::StatusOr<Reader::View> view = replica_.Read();
-  if (!view.ok()) return view.status();
+  STELE_TRY_ASSIGN(const Reader::View view, replica_.Read());
   const std::string& url = options_.initial_advertise_peer_urls.front();
   const std::string name = pki::kDeclaredPasswordsPrefix + url.substr(url.rfind('/') + 1);
-  const std::optional<stelepb::Setting> last = FindSetting(**view, name);
+  const std::optional<stelepb::Setting> last = FindSetting(*view, name);
   if (last && Matches(password, last->value())) return absl::OkStatus();
-  const auto hash = HashPassword(password, static_cast<int>(options_.bcrypt_cost));
-  if (!hash.ok()) return hash.status();
-  if (const std::string root = RootHashOf(**view);
+  STELE_TRY_ASSIGN(const auto hash, HashPassword(password, static_cast<int>(options_.bcrypt_cost)));
+  if (const std::string root = RootHashOf(*view);
       last && !root.empty() && !Matches(password, root)) {
     stelepb::Command command;
     command.mutable_auth()->mutable_password_change()->set_user(std::string(storage::kRootName));
-    command.mutable_auth()->mutable_password_change()->set_password_hash(*hash);
-    if (absl::Status status = replica_.Propose(command); !status.ok()) return status;
+    command.mutable_auth()->mutable_password_change()->set_password_hash(hash);
+    STELE_TRY(replica_.Propose(command));
     spdlog::info("root has the new password of its Secret");
   }
-  return replica_.Put(name, *hash);
+  return replica_.Put(name, hash);
 }
 
 }  // namespace stele::server

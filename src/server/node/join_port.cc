@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "src/base/prefix.h"
+#include "src/base/status_macros.h"
 #include "src/server/enrolment/join_calls.h"
 #include "src/server/enrolment/secure_start.h"
 #include "src/server/flags/tls_options.h"
@@ -13,17 +14,16 @@ namespace stele::server {
 
 absl::Status JoinPort::Bind(const Options& options) {
   const TlsPolicy clients = ClientPortPolicy(options);
-  auto tls = TlsLayer::Open({.name = "join port",
-                             .certificate = clients.certificate,
-                             .key = clients.key,
-                             .min_version = clients.min_version,
-                             .max_version = clients.max_version,
-                             .cipher_suites = clients.cipher_suites,
-                             .endpoint = "join"},
-                            TlsRole::kListener);
-  if (!tls.ok()) return tls.status();
+  STELE_TRY_ASSIGN(auto tls, TlsLayer::Open({.name = "join port",
+                                             .certificate = clients.certificate,
+                                             .key = clients.key,
+                                             .min_version = clients.min_version,
+                                             .max_version = clients.max_version,
+                                             .cipher_suites = clients.cipher_suites,
+                                             .endpoint = "join"},
+                                            TlsRole::kListener));
   front_ = std::make_unique<Front>(
-      JoinFrontOptions(JoinListenAddress(member_.address()), *std::move(tls)));
+      JoinFrontOptions(JoinListenAddress(member_.address()), std::move(tls)));
   return Prefix("--advertise: the join port: ", front_->Bind(service_.methods(), NoHttpRoutes()));
 }
 

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "spdlog/spdlog.h"
 #include "src/base/prefix.h"
+#include "src/base/status_macros.h"
 #include "src/raft/check.h"
 #include "src/server/flags/cgroup.h"
 #include "src/server/front/listener.h"
@@ -223,8 +224,7 @@ absl::Status Listeners::ServePeers() {
 
 absl::Status Listeners::ServeClients() {
   if (http_front_ != nullptr) {
-    absl::Status status = Prefix("--listen-client-http-urls: ", http_front_->Serve());
-    if (!status.ok()) return status;
+    STELE_TRY(Prefix("--listen-client-http-urls: ", http_front_->Serve()));
   }
   return Prefix("--listen-client-urls: ", client_front_->Serve());
 }

@@ -6,6 +6,7 @@
 #include "spdlog/spdlog.h"
 #include "src/base/pki/client_files.h"
 #include "src/base/prefix.h"
+#include "src/base/status_macros.h"
 #include "src/server/enrolment/initial_auth.h"
 #include "src/server/flags/feature_gates.h"
 #include "src/server/flags/tls_options.h"
@@ -95,10 +96,9 @@ absl::Status Node::Open() {
     if (status.ok()) status = CheckAddresses(options);
   }
   if (!status.ok()) return status;
-  absl::StatusOr<std::unique_ptr<DataDir>> data_dir =
-      DataDir::Open(&file_system_, options.data_dir);
-  if (!data_dir.ok()) return data_dir.status();
-  data_dir_ = *std::move(data_dir);
+  STELE_TRY_ASSIGN(std::unique_ptr<DataDir> data_dir,
+                   DataDir::Open(&file_system_, options.data_dir));
+  data_dir_ = std::move(data_dir);
   return makes_certificates ? security_.OpenTls() : absl::OkStatus();
 }
 
@@ -115,11 +115,10 @@ absl::Status Node::MakeFollower() {
   const auto source_id = [this] {
     return member_->replica().View()->follow().plan().source_cluster_id();
   };
-  absl::StatusOr<std::unique_ptr<Source>> source =
-      OpenGrpcSource({&common_.options, &file_system_, data_dir_->store(), source_id,
-                      member_->replica().cluster_id()});
-  if (!source.ok()) return source.status();
-  source_ = *std::move(source);
+  STELE_TRY_ASSIGN(std::unique_ptr<Source> source,
+                   OpenGrpcSource({&common_.options, &file_system_, data_dir_->store(), source_id,
+                                   member_->replica().cluster_id()}));
+  source_ = std::move(source);
   follower_ = AttachFollower(common_, member_.get(), source_.get());
   member_->maintenance().CompactThrough(&follower_->forwarder());
   return absl::OkStatus();
@@ -157,7 +156,7 @@ void Node::Stop() {
 
 absl::StatusOr<std::shared_ptr<void>> Node::OpenEmptyPeerPort(const MethodRows* methods) const {
   auto port = std::make_shared<Front>(PeerFrontOptions(common_.options, security_.peer_tls()));
-  if (absl::Status status = port->Start(methods, NoHttpRoutes()); !status.ok()) return status;
+  STELE_TRY(port->Start(methods, NoHttpRoutes()));
   return port;
 }
 

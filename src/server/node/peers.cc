@@ -8,6 +8,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_join.h"
+#include "src/base/status_macros.h"
 #include "src/server/flags/pod_names.h"
 #include "src/server/flags/tls_options.h"
 #include "src/server/peer/peer_service.h"
@@ -162,9 +163,8 @@ void Peers::MakeSnapshotReceiver(std::function<void()> foreign_snapshot) {
   // A leader that runs release 0.1.0 does not introduce its history when it connects.
   outputs.check = [this, refuse = std::move(foreign_snapshot)](raft::NodeId sender,
                                                                const std::string& dir) {
-    const absl::StatusOr<stelepb::History> history = ReadStoredHistory(storage_.disk(), dir);
-    if (!history.ok()) return history.status();
-    if (!history_guard_->Check(*history, {.peer = sender}).ok()) refuse();
+    STELE_TRY_ASSIGN(const stelepb::History history, ReadStoredHistory(storage_.disk(), dir));
+    if (!history_guard_->Check(history, {.peer = sender}).ok()) refuse();
     return absl::OkStatus();
   };
   outputs.record = [this](raft::NodeId peer) {

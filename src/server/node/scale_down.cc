@@ -11,6 +11,7 @@
 #include "spdlog/spdlog.h"
 #include "src/base/dns_srv.h"
 #include "src/base/pki/address.h"
+#include "src/base/status_macros.h"
 #include "src/server/flags/pod_names.h"
 #include "src/server/membership/stopping_pod.h"
 #include "src/server/node/declared_state.h"
@@ -38,10 +39,9 @@ std::string SizeRecord(const Options& options) {
 // Kubernetes stops all surplus pods at once, does not tell them why, and updates their mounted
 // files too late. So the size is the port of an SRV record. kNotFound: there is no such record.
 absl::StatusOr<std::uint32_t> LookUpSize(const std::string& record) {
-  const auto targets = LookUpSrvQuickly(record);
-  if (!targets.ok()) return targets.status();
-  if (targets->size() == 1 && targets->front().port > 0) return targets->front().port;
-  return absl::NotFoundError(fmt::format("DNS has {} records for {}", targets->size(), record));
+  STELE_TRY_ASSIGN(const auto targets, LookUpSrvQuickly(record));
+  if (targets.size() == 1 && targets.front().port > 0) return targets.front().port;
+  return absl::NotFoundError(fmt::format("DNS has {} records for {}", targets.size(), record));
 }
 
 bool IsBeyond(const absl::StatusOr<std::uint32_t>& size, const Options& options) {

@@ -12,6 +12,7 @@
 #include "src/base/pki/certificate.h"
 #include "src/base/pki/setting_names.h"
 #include "src/base/prefix.h"
+#include "src/base/status_macros.h"
 #include "src/server/auth/jwt.h"
 #include "src/server/enrolment/rotation.h"
 #include "src/server/flags/feature_gates.h"
@@ -32,19 +33,17 @@ absl::Status SignForItself(const Options& options, const std::string& directory,
   constexpr std::uint64_t kDaysPerYear = 365;
   const absl::Duration validity =
       absl::Hours(24) * (kDaysPerYear * options.self_signed_cert_validity_years);
-  absl::StatusOr<SelfSignedFiles> files = ProvideSelfSigned(directory, hosts, validity);
-  if (!files.ok()) return files.status();
-  policy->certificate.path = files->certificate;
-  policy->key.path = files->key;
+  STELE_TRY_ASSIGN(SelfSignedFiles files, ProvideSelfSigned(directory, hosts, validity));
+  policy->certificate.path = files.certificate;
+  policy->key.path = files.key;
   return absl::OkStatus();
 }
 
 // The layer of a policy, null if it can show no certificate and is for listening.
 absl::Status OpenLayer(TlsPolicy policy, TlsRole role, std::shared_ptr<TlsLayer>* layer) {
   if (role == TlsRole::kListener && policy.certificate.path.empty()) return absl::OkStatus();
-  absl::StatusOr<std::shared_ptr<TlsLayer>> opened = TlsLayer::Open(std::move(policy), role);
-  if (!opened.ok()) return opened.status();
-  *layer = *std::move(opened);
+  STELE_TRY_ASSIGN(std::shared_ptr<TlsLayer> opened, TlsLayer::Open(std::move(policy), role));
+  *layer = std::move(opened);
   return absl::OkStatus();
 }
 
@@ -150,10 +149,9 @@ absl::Status Security::AddFormerTransport(const std::shared_ptr<TlsLayer>& link_
 }
 
 absl::Status Security::LoadTokenSigner() {
-  const absl::StatusOr<std::optional<JwtOptions>> wanted = ParseAuthToken(options_.auth_token);
-  if (!wanted.ok()) return wanted.status();
-  if (!wanted->has_value()) return absl::OkStatus();
-  absl::StatusOr<std::unique_ptr<Jwt>> jwt = Jwt::Load(**wanted);
+  STELE_TRY_ASSIGN(const std::optional<JwtOptions> wanted, ParseAuthToken(options_.auth_token));
+  if (!wanted.has_value()) return absl::OkStatus();
+  absl::StatusOr<std::unique_ptr<Jwt>> jwt = Jwt::Load(*wanted);
   if (!jwt.ok()) return Prefix("--auth-token: ", jwt.status());
   token_signer_ = *std::move(jwt);
   return absl::OkStatus();

@@ -6,6 +6,7 @@
 
 #include "spdlog/spdlog.h"
 #include "src/base/prefix.h"
+#include "src/base/status_macros.h"
 #include "src/server/enrolment/first_start.h"
 #include "src/server/flags/srv_discovery.h"
 #include "src/server/front/http_routes.h"
@@ -24,7 +25,7 @@ constexpr absl::Duration kOwnNameTimeout = absl::Seconds(30);  // as in etcd
 absl::Status ServePeerPortDuring(const Common& common, const MethodTable* methods,
                                  ImportingProcess::Work work) {
   Security security(&common);
-  if (absl::Status status = security.OpenTls(); !status.ok()) return status;
+  STELE_TRY(security.OpenTls());
   Front port(PeerFrontOptions(common.options, security.peer_tls()));
   if (absl::Status status = port.Start(methods, NoHttpRoutes()); !status.ok()) {
     return Prefix("--listen-peer-urls: ", status);
@@ -40,25 +41,23 @@ class StartPhases {
       : process_(process), configuration_{std::move(flags), nullptr} {}
 
   absl::Status Run() {
-    absl::Status status = Import();
-    if (status.ok()) status = Enrol();
-    if (status.ok()) status = Open();
-    if (status.ok()) status = Check();
-    if (status.ok()) status = Admit();
-    if (status.ok()) status = Announce();
-    return status;
+    STELE_TRY(Import());
+    STELE_TRY(Enrol());
+    STELE_TRY(Open());
+    STELE_TRY(Check());
+    STELE_TRY(Admit());
+    return Announce();
   }
 
  private:
   // Converts the data directory if it is etcd's.
   absl::Status Import() {
     Options& options = configuration_.options;
-    auto origin = FindEtcdOrigin(process_.files, &options);
-    if (!origin.ok()) return origin.status();
-    if (*origin != nullptr) {
+    STELE_TRY_ASSIGN(auto origin, FindEtcdOrigin(process_.files, &options));
+    if (origin != nullptr) {
       const Common common{options, *process_.host};
       absl::Status status = ImportEtcdData(
-          options, (*origin)->paths,
+          options, origin->paths,
           {.host = process_.host,
            .store_options = common.memory_budget.state_machine,
            .while_serving = std::bind_front(ServePeerPortDuring, std::cref(common)),
@@ -66,7 +65,7 @@ class StartPhases {
              return process_.is_stop_asked("importing etcd's data", /*advances=*/true);
            }});
       if (!status.ok()) return status;
-      origin->reset();
+      origin.reset();
     }
     // Opening the directory puts the data in place, where the next phase looks for it.
     if (!DataDir::IsSwitching(process_.files, options.data_dir)) return absl::OkStatus();
@@ -76,16 +75,15 @@ class StartPhases {
   // Settles the member's addresses, peers and certificates. The configuration is final afterwards.
   absl::Status Enrol() {
     Options& options = configuration_.options;
-    absl::Status status = CheckIsNotLeftFromFirstStart(process_.files, options);
-    if (status.ok()) status = DiscoverMembers(&options, kDiscoveryTimeout, give_up_);
-    if (status.ok()) status = AwaitOwnName(options);
-    if (!status.ok()) return status;
+    STELE_TRY(CheckIsNotLeftFromFirstStart(process_.files, options));
+    STELE_TRY(DiscoverMembers(&options, kDiscoveryTimeout, give_up_));
+    STELE_TRY(AwaitOwnName(options));
     options.initial_advertise_peer_urls =
         AsListed(options.initial_members, options.name, options.initial_advertise_peer_urls);
-    absl::StatusOr<Configuration> enrolled = StartSecurely(
-        options, {CheckAddresses, give_up_, NoHttpRoutes(), process_.host, process_.files});
-    if (!enrolled.ok()) return enrolled.status();
-    configuration_ = *std::move(enrolled);
+    STELE_TRY_ASSIGN(Configuration enrolled,
+                     StartSecurely(options, {CheckAddresses, give_up_, NoHttpRoutes(),
+                                             process_.host, process_.files}));
+    configuration_ = std::move(enrolled);
     return absl::OkStatus();
   }
 
@@ -95,9 +93,8 @@ class StartPhases {
     const bool searches = (options.replicas > 0 || options.manages_certificates) &&
                           !DataDir::HoldsOwnData(process_.files, options.data_dir);
     if (!searches) activity_ = "opening the data directory";
-    const auto member = process_.make_member(std::move(configuration_), give_up_);
-    if (!member.ok()) return member.status();
-    member_ = *member;
+    STELE_TRY_ASSIGN(const auto member, process_.make_member(std::move(configuration_), give_up_));
+    member_ = member;
     return member_->Recover(give_up_);
   }
 
@@ -106,8 +103,8 @@ class StartPhases {
 
   // Asks the peers whether this data is the member's latest, and then runs Raft.
   absl::Status Admit() const {
-    const absl::Status status = process_.serve_peers();
-    return status.ok() ? member_->Join(give_up_) : status;
+    STELE_TRY(process_.serve_peers());
+    return member_->Join(give_up_);
   }
 
   // Publishes the member's name and client URLs through Raft, and opens the client ports.

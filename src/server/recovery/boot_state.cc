@@ -6,6 +6,7 @@
 
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
+#include "src/base/status_macros.h"
 #include "src/raft/check.h"
 #include "src/server/runtime/mutation.h"
 #include "src/storage/member/boot_record.h"
@@ -14,11 +15,10 @@ namespace stele::server {
 
 absl::Status BootState::Open() {
   boot_.Clear();
-  absl::StatusOr<std::optional<stelepb::BootRecord>> boot =
-      ReadBootRecord(&file_system_, data_dir_.member());
-  if (!boot.ok()) return boot.status();
-  if (boot->has_value()) {
-    boot_ = **std::move(boot);
+  STELE_TRY_ASSIGN(std::optional<stelepb::BootRecord> boot,
+                   ReadBootRecord(&file_system_, data_dir_.member()));
+  if (boot.has_value()) {
+    boot_ = *std::move(boot);
     if (NeedsSuccessor()) return absl::DataLossError(boot_.repair().cause());
     if (boot_.log_segment() != 0 && !data_dir_.HasLog()) {
       return absl::DataLossError(fmt::format("{}: the WAL is missing", data_dir_.wal()));

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "spdlog/spdlog.h"
+#include "src/base/status_macros.h"
 #include "src/server/runtime/mutation.h"
 #include "src/storage/member/boot_record.h"
 #include "src/storage/member/new_member.h"
@@ -59,14 +60,13 @@ absl::Status KeptData::BeforeSnapshot(storage::Engine* former, storage::Engine* 
   }
   // An earlier attempt can only have left a checkpoint of the store that is still in force.
   const std::string part = data_dir_->replaced() + kPartSuffix;
-  absl::Status status = fs_->RemoveTree(part);
-  if (status.ok()) status = fs_->CreateDir(part);
-  if (status.ok()) status = fs_->CreateDir(part + "/store");
-  if (status.ok()) status = former->Checkpoint(NewStoreDir(part));
-  if (status.ok()) status = PutNewStoreInForce(fs_, part);
-  if (status.ok()) status = fs_->SyncDir(part);
-  if (status.ok()) status = SetAside(fs_, part, data_dir_->replaced());
-  if (!status.ok()) return status;
+  STELE_TRY(fs_->RemoveTree(part));
+  STELE_TRY(fs_->CreateDir(part));
+  STELE_TRY(fs_->CreateDir(part + "/store"));
+  STELE_TRY(former->Checkpoint(NewStoreDir(part)));
+  STELE_TRY(PutNewStoreInForce(fs_, part));
+  STELE_TRY(fs_->SyncDir(part));
+  STELE_TRY(SetAside(fs_, part, data_dir_->replaced()));
   spdlog::warn(
       "the leader's snapshot at revision {} cannot be shown to hold all of this member's store at "
       "revision {}, which is set aside",
@@ -79,7 +79,7 @@ absl::Status KeptData::RemoveRedundant(const stelepb::History& cluster) {
   for (const std::string& dir : ListSetAside(fs_, data_dir_->damaged())) {
     if (!ClusterHoldsAllOf(disk_, dir, cluster) && !Planted(Mutation::kRepairErases)) continue;
     spdlog::info("quarantine: removing the damaged data in {}: the cluster holds all of it", dir);
-    if (absl::Status removed = RemoveWithWal(fs_, dir); !removed.ok()) return removed;
+    STELE_TRY(RemoveWithWal(fs_, dir));
   }
   return absl::OkStatus();
 }

@@ -9,6 +9,7 @@
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/base/prefix.h"
+#include "src/base/status_macros.h"
 #include "src/server/recovery/ignored_flags.h"
 #include "src/server/recovery/node_parts.h"
 #include "src/server/rpc/errors.h"
@@ -25,12 +26,10 @@ namespace {
 // Brings the store in `dir` to the end of the log. Nobody else is left who could say otherwise, and
 // what was acknowledged may be committed without this member having heard of it.
 absl::Status ApplyAll(Disk* disk, const storage::LogStore& log, const std::string& dir) {
-  const auto engine = disk->OpenStore(dir, {});
-  if (!engine.ok()) return engine.status();
-  const auto machine = storage::StateMachine::Open(engine->get(), {});
-  if (!machine.ok()) return machine.status();
-  absl::Status replayed = ReplayLog(log, log.last_index(), machine->get());
-  return replayed.ok() ? (*engine)->Flush() : replayed;
+  STELE_TRY_ASSIGN(const auto engine, disk->OpenStore(dir, {}));
+  STELE_TRY_ASSIGN(const auto machine, storage::StateMachine::Open(engine.get(), {}));
+  STELE_TRY(ReplayLog(log, log.last_index(), machine.get()));
+  return engine->Flush();
 }
 
 // A compaction keeps its inputs until its outputs are written, so a small disk needs small tables.
@@ -99,28 +98,24 @@ void MemberStorage::Close() {
 }
 
 absl::Status MemberStorage::OpenLog() {
-  auto log = storage::LogStore::Open(&file_system_, data_dir_.wal(), LogOptions());
-  if (!log.ok()) return log.status();
-  log_ = *std::move(log);
+  STELE_TRY_ASSIGN(auto log, storage::LogStore::Open(&file_system_, data_dir_.wal(), LogOptions()));
+  log_ = std::move(log);
   identity_ = {log_->identity().cluster_id, raft::NodeId{log_->identity().member_id}};
   return absl::OkStatus();
 }
 
 absl::Status MemberStorage::Bootstrap() {
-  absl::StatusOr<BootstrapPlan> plan = begin_();
-  if (!plan.ok()) return plan.status();
-  identity_ = plan->identity;
-  bootstrap_members_ = std::move(plan->members);
-  if (absl::Status noted = boot_.Found(identity_, bootstrap_members_); !noted.ok()) return noted;
-  auto log = wal_location_.Create(identity_, plan->conf_state);
-  if (!log.ok()) return log.status();
-  log_ = *std::move(log);
+  STELE_TRY_ASSIGN(BootstrapPlan plan, begin_());
+  identity_ = plan.identity;
+  bootstrap_members_ = std::move(plan.members);
+  STELE_TRY(boot_.Found(identity_, bootstrap_members_));
+  STELE_TRY_ASSIGN(auto log, wal_location_.Create(identity_, plan.conf_state));
+  log_ = std::move(log);
   return absl::OkStatus();
 }
 
 absl::Status MemberStorage::OpenStore() {
-  absl::Status fit = CheckStoreCanBeOpened(&disk_, data_dir_.store(), *log_);
-  if (!fit.ok()) return fit;
+  STELE_TRY(CheckStoreCanBeOpened(&disk_, data_dir_.store(), *log_));
   const raft::Index base = log_->LatestSnapshot().last.index;
   storage::RocksEngineOptions engine;
   engine.background_failed = [this](const absl::Status& status) {
@@ -175,15 +170,14 @@ absl::Status MemberStorage::FoundStore() {
   }
   if (bootstrap_members_.empty()) {
     // The log was made, and a crash took what the store had not flushed.
-    absl::StatusOr<BootstrapPlan> plan = begin_();
-    if (!plan.ok()) return plan.status();
-    if (plan->identity.cluster_id != identity_.cluster_id) {
-      return AnotherClusterError(options_, identity_, *plan);
+    STELE_TRY_ASSIGN(BootstrapPlan plan, begin_());
+    if (plan.identity.cluster_id != identity_.cluster_id) {
+      return AnotherClusterError(options_, identity_, plan);
     }
-    bootstrap_members_ = std::move(plan->members);
+    bootstrap_members_ = std::move(plan.members);
   }
-  absl::Status status = store_->state_machine().Bootstrap(bootstrap_members_);
-  return status.ok() ? store_->engine().Flush() : status;
+  STELE_TRY(store_->state_machine().Bootstrap(bootstrap_members_));
+  return store_->engine().Flush();
 }
 
 // A crash takes what the store had not flushed. Members, their URLs and their starts must be known

@@ -6,6 +6,7 @@
 
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
+#include "src/base/status_macros.h"
 #include "src/server/maintenance/scrub.h"
 #include "src/server/recovery/advice.h"
 #include "src/server/recovery/fetch_members.h"
@@ -120,7 +121,7 @@ void Repair::OnStoreFailure(const absl::Status& status) {
 absl::Status Repair::NoteDamage(const absl::Status& damage) {
   if (boot_.NeedsSuccessor()) return absl::OkStatus();
   if (boot_.record().member_id() == 0) {
-    if (absl::Status unnamed = CheckIsNamed(options_); !unnamed.ok()) return unnamed;
+    STELE_TRY(CheckIsNamed(options_));
     GuessIdentity();
   }
   if (!HasOthers(boot_.record())) {
@@ -153,7 +154,7 @@ void Repair::GuessIdentity() {
 // Gets itself replaced, and makes this directory that of the successor.
 absl::Status Repair::Heal(const absl::Status& damage, const std::function<bool()>& give_up) {
   storage_.Close();
-  if (absl::Status status = NoteDamage(damage); !status.ok()) return status;
+  STELE_TRY(NoteDamage(damage));
   spdlog::error("quarantine: {}", boot_.record().repair().cause());
   if (boot_.record().repair().is_copy()) return CopyError();
   absl::StatusOr<JoinPlan> plan = ReplaceSelf(
@@ -162,14 +163,14 @@ absl::Status Repair::Heal(const absl::Status& damage, const std::function<bool()
   lifecycle_.set_removed(IsMemberRemoved(plan.status()));
   if (absl::IsAlreadyExists(plan.status())) {
     // For good: the other one may be away for a moment when this is started again.
-    const absl::Status noted = boot_.NoteCopy();
-    return noted.ok() ? CopyError() : noted;
+    STELE_TRY(boot_.NoteCopy());
+    return CopyError();
   }
   if (!plan.ok()) return plan.status();
   spdlog::info("quarantine: member {:x} takes the place of {:x}", plan->identity.self.value,
                boot_.record().member_id());
-  const absl::Status status = BecomeSuccessor(*plan);
-  return status.ok() ? storage_.kept_data()->MakeRoom(plan->history) : status;
+  STELE_TRY(BecomeSuccessor(*plan));
+  return storage_.kept_data()->MakeRoom(plan->history);
 }
 
 absl::Status Repair::CopyError() const {
@@ -182,9 +183,7 @@ absl::Status Repair::CopyError() const {
 // Repeated as a whole after a crash: until the boot record is the successor's, the successor has
 // not promised anything.
 absl::Status Repair::BecomeSuccessor(const JoinPlan& plan) {
-  if (absl::Status moved = storage_.kept_data()->SetAsideDamaged(boot_.record()); !moved.ok()) {
-    return moved;
-  }
+  STELE_TRY(storage_.kept_data()->SetAsideDamaged(boot_.record()));
   auto log = storage_.wal_location()->Create(plan.identity, plan.conf_state);
   return log.ok() ? boot_.BecomeSuccessor(plan, (*log)->end()) : log.status();
 }
@@ -192,8 +191,7 @@ absl::Status Repair::BecomeSuccessor(const JoinPlan& plan) {
 absl::Status Repair::ConcludeRepair() {
   // First, as nobody would look for it later.
   if (boot_.in_repair()) {
-    absl::Status removed = storage_.kept_data()->RemoveRedundant(storage_.View()->history());
-    if (!removed.ok()) return removed;
+    STELE_TRY(storage_.kept_data()->RemoveRedundant(storage_.View()->history()));
   }
   storage_.kept_data()->Report();
   return boot_.ConcludeRepair();

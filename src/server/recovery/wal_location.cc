@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "spdlog/spdlog.h"
+#include "src/base/status_macros.h"
 #include "src/storage/member/etcd_barrier.h"
 #include "src/storage/member/wal_dir.h"
 
@@ -51,23 +52,22 @@ absl::Status WalLocation::FollowFlag() {
   dirs.push_back(data_dir_.member());
   for (const std::string& dir : dirs) {
     const std::string before = LinkedWal(dir);
-    const absl::StatusOr<bool> changed = RelinkWal(disk_.files(), dir, wal_dir_);
-    if (!changed.ok()) return changed.status();
-    if (*changed) spdlog::info("{}/wal now links to {} instead of {}", dir, LinkedWal(dir), before);
+    STELE_TRY_ASSIGN(const bool changed, RelinkWal(disk_.files(), dir, wal_dir_));
+    if (changed) spdlog::info("{}/wal now links to {} instead of {}", dir, LinkedWal(dir), before);
   }
   return absl::OkStatus();
 }
 
 absl::StatusOr<std::unique_ptr<storage::LogStore>> WalLocation::Create(
     const PeerIdentity& identity, const raft::ConfState& conf_state) {
-  if (absl::Status made = MakeWalDir(disk_.files(), wal_dir_); !made.ok()) return made;
+  STELE_TRY(MakeWalDir(disk_.files(), wal_dir_));
   if (!wal_dir_.empty()) WarnOfOtherWals();
   auto log = CreateWal(disk_.files(), data_dir_.member(), wal_dir_,
                        {{identity.cluster_id, identity.self.value},
                         {raft::EntryId{}, conf_state},
                         disk_.LogOptions(wal_dir_.empty() ? data_dir_.member() : wal_dir_)});
   if (!log.ok()) return log;
-  if (absl::Status attached = Attach(); !attached.ok()) return attached;
+  STELE_TRY(Attach());
   return log;
 }
 

@@ -6,6 +6,7 @@
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/base/prefix.h"
+#include "src/base/status_macros.h"
 #include "src/server/flags/pod_names.h"
 #include "src/server/recovery/fetch_members.h"
 #include "src/server/recovery/node_parts.h"
@@ -45,7 +46,7 @@ PeerReport AskListedMember(const Options& options, const std::string& url, PeerN
 }  // namespace
 
 absl::StatusOr<BootstrapPlan> Bootstrapper::Begin(const std::function<bool()>& give_up) {
-  if (absl::Status named = CheckIsNamed(options_); !named.ok()) return named;
+  STELE_TRY(CheckIsNamed(options_));
   if (context_.discovery == Discovery::kEnrolled && OtherInitialUrls(options_).empty()) {
     return absl::FailedPreconditionError(fmt::format(
         "data directory {0}: has the cluster's CAs but no data, and no other member is known. "
@@ -84,7 +85,7 @@ absl::StatusOr<BootstrapPlan> Bootstrapper::Repeat(
     absl::StatusOr<BootstrapPlan> plan = Attempt(give_up);
     if (!absl::IsUnavailable(plan.status())) return plan;
     if (give_up()) return absl::CancelledError("asked to stop");
-    if (absl::Status status = before_pause(); !status.ok()) return status;
+    STELE_TRY(before_pause());
     if (host.Now() < report_at) continue;
     report_at = host.Now() + kSearchReportInterval;
     spdlog::warn("{}", std::string(plan.status().message()));
@@ -172,13 +173,12 @@ absl::StatusOr<BootstrapPlan> Bootstrapper::Join(const PeerReport& report) {
   }
   spdlog::info("joining cluster {:x} through {}", cluster.cluster_id(), report.url);
   const stelepb::MemberRecord& own = *EntryAtOwnUrls(options_, cluster.members());
-  absl::StatusOr<JoinPlan> join = PlanJoinOf(cluster, {own.id()});
-  if (!join.ok()) return join.status();
+  STELE_TRY_ASSIGN(JoinPlan join, PlanJoinOf(cluster, {own.id()}));
   // Its promotion may be under way. The record keeps it out of Raft until the leader has decided.
   if (!own.name().empty()) context_.boot->set_outdated(LacksDataOf(own));
-  context_.boot->set_members(join->members);
-  context_.boot->set_id_salt(join->id_salt);
-  return BootstrapPlan{join->identity, std::move(join->conf_state), std::move(join->founders)};
+  context_.boot->set_members(join.members);
+  context_.boot->set_id_salt(join.id_salt);
+  return BootstrapPlan{join.identity, std::move(join.conf_state), std::move(join.founders)};
 }
 
 bool Bootstrapper::IsFounder(const PeerIdentity& identity) const {

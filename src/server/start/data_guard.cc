@@ -6,6 +6,7 @@
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/base/pki/address.h"
+#include "src/base/status_macros.h"
 #include "src/server/flags/pod_names.h"
 #include "src/server/recovery/moved_member.h"
 #include "src/server/recovery/node_parts.h"
@@ -117,13 +118,12 @@ absl::Status DataGuard::CheckHosts(const std::vector<std::string>& urls, Quorum 
     if (report.answer < PeerAnswer::kOtherCluster || report.answer == PeerAnswer::kOriginal) {
       continue;
     }
-    absl::Status status = Judge({.discovery = context_.discovery,
-                                 .fit = DataFit::kOwn,
-                                 .quorum = quorum,
-                                 .recorded = PeerAnswer::kEmpty,
-                                 .others = report.answer},
-                                report);
-    if (!status.ok()) return status;
+    STELE_TRY(Judge({.discovery = context_.discovery,
+                     .fit = DataFit::kOwn,
+                     .quorum = quorum,
+                     .recorded = PeerAnswer::kEmpty,
+                     .others = report.answer},
+                    report));
     if (quorum != Quorum::kNone) continue;
     const stelepb::MemberList& other = report.cluster;
     spdlog::warn(

@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "src/base/status_macros.h"
 #include "src/raft/check.h"
 #include "src/server/watch/watch_response.h"
 
@@ -14,14 +15,14 @@ LargeRevision::LargeRevision(EventSelection selection, std::size_t chunk_bytes,
 
 absl::Status LargeRevision::ReadSlice(const storage::ReadView& view, std::size_t slice_bytes) {
   STELE_CHECK(next_sub_.has_value());
-  const absl::StatusOr<storage::RevisionPart> part =
+  STELE_TRY_ASSIGN(
+      const storage::RevisionPart part,
       view.ReadRevisionPart(selection_.range.key, selection_.range.range_end,
-                            {selection_.revision, *next_sub_}, selection_.prev_kv, slice_bytes);
-  if (!part.ok()) return part.status();
-  next_sub_ = part->next_sub;
+                            {selection_.revision, *next_sub_}, selection_.prev_kv, slice_bytes));
+  next_sub_ = part.next_sub;
   std::string wire;
   std::size_t events = 0;
-  for (const storage::Event& event : part->events) {
+  for (const storage::Event& event : part.events) {
     if (event.type == mvccpb::Event::DELETE ? selection_.no_delete : selection_.no_put) continue;
     const Call::Bytes encoded = EncodeEvent(event, event.prev_kv.get());
     if (events != 0 && wire.size() + encoded->size() > chunk_bytes_) {

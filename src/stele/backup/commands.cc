@@ -5,6 +5,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/base/text/time_text.h"
 #include "src/command/runner.h"
@@ -31,30 +32,27 @@ struct DisableCommand {
   static absl::Status Run(cli::Session& session, const client::Caller& caller,
                           const cli::Arguments& arguments) {
     if (!arguments.empty()) return NoArguments();
-    absl::StatusOr<StoredConfig> stored = ReadStoredConfig(caller);
-    if (!stored.ok()) return stored.status();
-    if (!stored->config) {
+    STELE_TRY_ASSIGN(StoredConfig stored, ReadStoredConfig(caller));
+    if (!stored.config) {
       PrintResult(session, {{"enabled", false}, {"changed", false}}, "Backup is off already.\n");
       return absl::OkStatus();
     }
     // A backup whose storage is gone must still be turned off.
-    const absl::Status uploaded = UploadLastWrites(caller, &*stored);
+    const absl::Status uploaded = UploadLastWrites(caller, &stored);
     if (!uploaded.ok()) cli::Warn(std::string(uploaded.message()));
     stelepb::SettingChange change;
     change.set_name(archive::kConfigSetting);
     change.set_remove(true);
-    if (const auto changed = client::ChangeSetting(caller, change); !changed.ok()) {
-      return changed.status();
-    }
+    STELE_TRY(client::ChangeSetting(caller, change).status());
     PrintResult(session,
                 {{"enabled", false},
                  {"changed", true},
-                 {"url", stored->config->url()},
-                 {"archive_id", stored->progress.archive_id()},
-                 {"newest_revision", stored->progress.newest_revision()},
+                 {"url", stored.config->url()},
+                 {"archive_id", stored.progress.archive_id()},
+                 {"newest_revision", stored.progress.newest_revision()},
                  {"has_last_writes", uploaded.ok()}},
                 absl::StrCat("Backup is off. The archive stays at ",
-                             text::Printable(stored->config->url()), " and no longer expires.\n"));
+                             text::Printable(stored.config->url()), " and no longer expires.\n"));
     return absl::OkStatus();
   }
 };
@@ -75,9 +73,8 @@ struct NowCommand {
   static absl::Status Run(cli::Session& session, const client::Caller& caller,
                           const cli::Arguments& arguments) {
     if (!arguments.empty()) return NoArguments();
-    absl::StatusOr<StoredConfig> stored = ReadStoredConfig(caller);
-    if (!stored.ok()) return stored.status();
-    if (!stored->config) return BackupIsOff();
+    STELE_TRY_ASSIGN(StoredConfig stored, ReadStoredConfig(caller));
+    if (!stored.config) return BackupIsOff();
     for (const status::MemberState& member : status::SurveyorOf(session).Run().members) {
       if (!member.report || member.report->version() != "0.3.0") continue;
       return cli::Failure(cli::kExitError, "this needs Stele 0.4.0 or later on every member");
@@ -91,16 +88,16 @@ struct NowCommand {
                                        read.status().message(), "); see `stele status`"));
     }
     // The first write finds an index that is after every acknowledged one.
-    absl::Status status = WriteConfig(caller, &*stored);
-    stored->config->set_checkpoint_index(stored->version);
-    if (status.ok()) status = WriteConfig(caller, &*stored);
+    absl::Status status = WriteConfig(caller, &stored);
+    stored.config->set_checkpoint_index(stored.version);
+    if (status.ok()) status = WriteConfig(caller, &stored);
     if (!status.ok()) return status;
     return AwaitLeader(session, caller, "Uploading a checkpoint and restoring it as a test",
                        "the checkpoint is not proven yet",
                        [&](const StoredConfig& now, const stelepb::BackupReport& report) {
                          const stelepb::ArchiveProof& proof = now.progress.proof();
-                         if (proof.config_version() < stored->version ||
-                             proof.time_ms() == stored->progress.proof().time_ms() ||
+                         if (proof.config_version() < stored.version ||
+                             proof.time_ms() == stored.progress.proof().time_ms() ||
                              report.proven_time_ms() != proof.time_ms() ||
                              !report.problems().empty()) {
                            return false;

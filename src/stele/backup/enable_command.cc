@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/base/finalization.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/command/runner.h"
 #include "src/stele/backup/commands.h"
@@ -202,24 +203,17 @@ class EnableCommand {
     if (verify_period_ != absl::ZeroDuration() && verify_period_ < absl::Seconds(1)) {
       return cli::Failure(cli::kExitBadArguments, "--verify-every is at least 1s");
     }
-    absl::StatusOr<StoredConfig> stored = ReadStoredConfig(caller);
-    if (!stored.ok()) return stored.status();
-    absl::StatusOr<stelepb::BackupConfig> config = MakeConfig(arguments[0], *stored);
-    if (!config.ok()) return config.status();
-    const absl::StatusOr<stelepb::CheckBackupResponse> checked = CheckMembers(session, &*config);
-    if (!checked.ok()) return checked.status();
-    if (absl::Status valid = CheckIsNoSuccessor(*stored, checked->has_archives()); !valid.ok()) {
-      return valid;
-    }
-    if (absl::Status valid = DecideOnCas(*stored, checked->has_cas(), &*config); !valid.ok()) {
-      return valid;
-    }
-    stored->config = *config;
-    if (absl::Status written = WriteConfig(caller, &*stored); !written.ok()) return written;
-    if (!config->key_file().empty()) {
+    STELE_TRY_ASSIGN(StoredConfig stored, ReadStoredConfig(caller));
+    STELE_TRY_ASSIGN(stelepb::BackupConfig config, MakeConfig(arguments[0], stored));
+    STELE_TRY_ASSIGN(const stelepb::CheckBackupResponse checked, CheckMembers(session, &config));
+    STELE_TRY(CheckIsNoSuccessor(stored, checked.has_archives()));
+    STELE_TRY(DecideOnCas(stored, checked.has_cas(), &config));
+    stored.config = config;
+    STELE_TRY(WriteConfig(caller, &stored));
+    if (!config.key_file().empty()) {
       std::cerr << "Keep a copy of the key elsewhere: without it, nothing can be restored.\n";
     }
-    return AwaitFirstCheckpoint(session, caller, *stored);
+    return AwaitFirstCheckpoint(session, caller, stored);
   }
 
  private:
@@ -277,14 +271,14 @@ class EnableCommand {
                                                    const StoredConfig& stored) const {
     stelepb::BackupConfig config;
     config.set_url(url);
-    if (absl::Status valid = access_.Fill(&config); !valid.ok()) return valid;
+    STELE_TRY(access_.Fill(&config));
     const bool continues = stored.config && stored.config->url() == config.url();
     if (continues) {
       config = *stored.config;
       config.clear_key_id();
       if (flags_->IsGiven("s3-credentials-file")) config.clear_s3_credentials_file();
       if (flags_->IsGiven("key-file")) config.clear_key_file();
-      if (absl::Status valid = access_.Fill(&config); !valid.ok()) return valid;
+      STELE_TRY(access_.Fill(&config));
     }
     if (!continues || flags_->IsGiven("keep")) config.set_keep_ms(absl::ToInt64Milliseconds(keep_));
     if (!continues || flags_->IsGiven("interval")) {

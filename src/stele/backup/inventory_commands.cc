@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/columns.h"
 #include "src/base/text/json_fields.h"
 #include "src/command/runner.h"
@@ -25,22 +26,21 @@ class ListArchivesCommand {
   absl::Status Run(cli::Session& session, const std::string& url,
                    const cli::Arguments& more) const {
     if (!more.empty()) return OnlyTheUrl();
-    const absl::StatusOr<archive::Inventory> inventory = cli::ReadInventory(url, access_);
-    if (!inventory.ok()) return inventory.status();
-    if (inventory->catalogs.empty()) return inventory->Choose("").status();
+    STELE_TRY_ASSIGN(const archive::Inventory inventory, cli::ReadInventory(url, access_));
+    if (inventory.catalogs.empty()) return inventory.Choose("").status();
     std::vector<archive::Origin> origins;
-    for (const std::string& id : inventory->lineage.folders) {
-      origins.push_back(inventory->lineage.origins.at(id));
+    for (const std::string& id : inventory.lineage.folders) {
+      origins.push_back(inventory.lineage.origins.at(id));
     }
     std::ranges::stable_sort(origins, {}, [](const archive::Origin& each) {
       return std::tuple(each.family(), each.generation());
     });
-    const auto standings = inventory->lineage.Standings();
+    const auto standings = inventory.lineage.Standings();
     std::vector<text::Strings> rows = {
         {"ARCHIVE", "STATE", "REVISIONS", "FROM", "TO", "CAS", "ORIGIN"}};
     text::Json all = text::Json::array();
     for (const archive::Origin& origin : origins) {
-      const archive::Catalog& catalog = inventory->catalogs.at(origin.id());
+      const archive::Catalog& catalog = inventory.catalogs.at(origin.id());
       const char* const state = archive::Describe(standings.at(origin.id()));
       const char* const cas = catalog.authorities.empty() ? "no" : "yes";
       text::Json intervals = text::Json::array();
@@ -95,21 +95,19 @@ class PruneCommand {
           cli::kExitBadArguments,
           "give --keep with at least 1s, or the --archive-id of an archive to remove");
     }
-    const absl::StatusOr<archive::Inventory> inventory = cli::ReadInventory(url, access_);
-    if (!inventory.ok()) return inventory.status();
-    const absl::StatusOr<archive::PrunePlan> plan = Plan(*inventory);
-    if (!plan.ok()) return plan.status();
+    STELE_TRY_ASSIGN(const archive::Inventory inventory, cli::ReadInventory(url, access_));
+    STELE_TRY_ASSIGN(const archive::PrunePlan plan, Plan(inventory));
     const std::string what = absl::StrCat(
-        plan->names.size(), " objects: ",
-        flags_->IsGiven("keep") ? absl::StrCat("archive ", plan->kept_archive_id, " before ",
-                                               archive::Describe(plan->kept_checkpoint.at))
+        plan.names.size(), " objects: ",
+        flags_->IsGiven("keep") ? absl::StrCat("archive ", plan.kept_archive_id, " before ",
+                                               archive::Describe(plan.kept_checkpoint.at))
                                 : "all of archive " + archive_id_);
-    nlohmann::json result = PlanJson(*plan);
-    if (plan->names.empty()) {
+    nlohmann::json result = PlanJson(plan);
+    if (plan.names.empty()) {
       PrintResult(session, result, "Nothing to remove.\n");
       return absl::OkStatus();
     }
-    if (const absl::Status kept = RestoreWhatStays(*inventory, *plan); !kept.ok()) {
+    if (const absl::Status kept = RestoreWhatStays(inventory, plan); !kept.ok()) {
       return cli::Failure(
           cli::kExitError,
           absl::StrCat("nothing was removed, because what would stay cannot be restored: ",
@@ -119,10 +117,10 @@ class PruneCommand {
       PrintResult(session, result, absl::StrCat("--yes would remove ", what, ".\n"));
       return absl::OkStatus();
     }
-    cli::Progress progress("removing objects", std::ssize(plan->names),
+    cli::Progress progress("removing objects", std::ssize(plan.names),
                            cli::Progress::Unit::kPieces);
-    for (const std::string& name : plan->names) {
-      if (absl::Status done = inventory->location.storage->Remove(name); !done.ok()) return done;
+    for (const std::string& name : plan.names) {
+      STELE_TRY(inventory.location.storage->Remove(name));
       progress.Advance(1);
     }
     progress.Clear();
@@ -134,9 +132,8 @@ class PruneCommand {
  private:
   absl::StatusOr<archive::PrunePlan> Plan(const archive::Inventory& inventory) const {
     if (!flags_->IsGiven("keep")) return archive::PlanRemoval(inventory, archive_id_);
-    const absl::StatusOr<archive::ChosenArchive> from = inventory.Choose(archive_id_);
-    if (!from.ok()) return from.status();
-    return archive::PlanExpiry(*from, absl::ToInt64Milliseconds(keep_));
+    STELE_TRY_ASSIGN(const archive::ChosenArchive from, inventory.Choose(archive_id_));
+    return archive::PlanExpiry(from, absl::ToInt64Milliseconds(keep_));
   }
 
   nlohmann::json PlanJson(const archive::PrunePlan& plan) const {
@@ -154,16 +151,14 @@ class PruneCommand {
 
   static absl::Status RestoreWhatStays(const archive::Inventory& inventory,
                                        const archive::PrunePlan& plan) {
-    const absl::StatusOr<archive::ChosenArchive> kept = inventory.Choose(plan.kept_archive_id);
-    if (!kept.ok()) return kept.status();
+    STELE_TRY_ASSIGN(const archive::ChosenArchive kept, inventory.Choose(plan.kept_archive_id));
     ScratchStore scratch;
     const archive::Point oldest = {archive::Point::Kind::kRevision,
                                    plan.kept_checkpoint.at.revision};
-    const archive::Checkpoint& newest = *kept->catalog.checkpoints.rbegin();
-    absl::Status status =
-        scratch.Build({&*kept, {newest}, {}}, /*removes_compacted=*/true).status();
+    const archive::Checkpoint& newest = *kept.catalog.checkpoints.rbegin();
+    absl::Status status = scratch.Build({&kept, {newest}, {}}, /*removes_compacted=*/true).status();
     if (!status.ok() || newest == plan.kept_checkpoint) return status;
-    return scratch.Build({&*kept, {plan.kept_checkpoint}, oldest}, /*removes_compacted=*/true)
+    return scratch.Build({&kept, {plan.kept_checkpoint}, oldest}, /*removes_compacted=*/true)
         .status();
   }
 

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/command/printer.h"
 #include "src/stele/backup/commands.h"
 #include "src/stele/backup/scratch_store.h"
@@ -26,9 +27,8 @@ struct PastFlags {
   }
 
   absl::StatusOr<archive::ArchiveChain> Open(const std::string& url) const {
-    const absl::StatusOr<archive::Inventory> inventory = cli::ReadInventory(url, access);
-    if (!inventory.ok()) return inventory.status();
-    return cli::ChooseLine(*inventory, archive_id);
+    STELE_TRY_ASSIGN(const archive::Inventory inventory, cli::ReadInventory(url, access));
+    return cli::ChooseLine(inventory, archive_id);
   }
 
   history::KeyArgument keys;
@@ -47,26 +47,20 @@ class PastGetCommand {
 
   absl::Status Run(cli::Session& session, const std::string& url,
                    const cli::Arguments& arguments) const {
-    const absl::StatusOr<client::KeyRange> range = past_.keys.Range(arguments);
-    if (!range.ok()) return range.status();
-    const absl::StatusOr<archive::Point> point = cli::ParseArchivePoint(at_, "--at");
-    if (!point.ok()) return point.status();
-    absl::StatusOr<archive::ArchiveChain> line = past_.Open(url);
-    if (!line.ok()) return line.status();
-    const absl::StatusOr<archive::ReplayPlan> plan = line->Plan(*point, Purpose::kRead);
-    if (!plan.ok()) return plan.status();
+    STELE_TRY_ASSIGN(const client::KeyRange range, past_.keys.Range(arguments));
+    STELE_TRY_ASSIGN(const archive::Point point, cli::ParseArchivePoint(at_, "--at"));
+    STELE_TRY_ASSIGN(archive::ArchiveChain line, past_.Open(url));
+    STELE_TRY_ASSIGN(const archive::ReplayPlan plan, line.Plan(point, Purpose::kRead));
     ScratchStore scratch;
-    const absl::StatusOr<archive::Replay*> replay =
-        scratch.Build(*plan, /*removes_compacted=*/true);
-    if (!replay.ok()) return replay.status();
+    STELE_TRY_ASSIGN(archive::Replay* const replay,
+                     scratch.Build(plan, /*removes_compacted=*/true));
     etcdserverpb::RangeRequest request;
-    request.set_key(range->key);
-    request.set_range_end(range->end);
+    request.set_key(range.key);
+    request.set_range_end(range.end);
     request.set_keys_only(keys_only_);
-    request.set_revision(point->kind == Kind::kRevision ? point->value
-                                                        : (*replay)->position().revision);
+    request.set_revision(point.kind == Kind::kRevision ? point.value : replay->position().revision);
     etcdserverpb::RangeResponse response;
-    if (absl::Status read = (*replay)->View()->Range(request, &response); !read.ok()) return read;
+    STELE_TRY(replay->View()->Range(request, &response));
     response.mutable_header()->set_revision(request.revision());
     cli::Session::Write(session.MakePrinter(values_only_)->Range(response));
     return absl::OkStatus();
@@ -90,24 +84,21 @@ class PastHistoryCommand {
   }
 
   absl::Status Run(cli::Session& session, const std::string& url, const cli::Arguments& arguments) {
-    const absl::StatusOr<client::KeyRange> range = past_.keys.Range(arguments);
-    if (!range.ok()) return range.status();
-    const absl::StatusOr<values::ViewOptions> view = view_.Options();
-    if (!view.ok()) return view.status();
-    const auto since = cli::ParseArchivePoint(since_.empty() ? "1" : since_, "--since");
-    if (!since.ok()) return since.status();
-    if (since->kind != Kind::kRevision && since->kind != Kind::kTime) {
+    STELE_TRY_ASSIGN(const client::KeyRange range, past_.keys.Range(arguments));
+    STELE_TRY_ASSIGN(const values::ViewOptions view, view_.Options());
+    STELE_TRY_ASSIGN(const auto since,
+                     cli::ParseArchivePoint(since_.empty() ? "1" : since_, "--since"));
+    if (since.kind != Kind::kRevision && since.kind != Kind::kTime) {
       return cli::Failure(cli::kExitBadArguments, "--since: expected a revision or a time");
     }
-    absl::StatusOr<archive::ArchiveChain> line = past_.Open(url);
-    if (!line.ok()) return line.status();
+    STELE_TRY_ASSIGN(archive::ArchiveChain line, past_.Open(url));
     stelepb::HistoryRequest request;
-    request.set_key(range->key);
-    request.set_range_end(range->end);
+    request.set_key(range.key);
+    request.set_range_end(range.end);
     request.set_with_values(true);
-    if (since->kind == Kind::kTime) request.set_since_ms(since->value + 1);
-    absl::Status status = Collect(&*line, request, since->kind == Kind::kTime ? 1 : since->value);
-    history::PrintChanges(changes_, session.format() == cli::Format::kJson, shows_diffs_, *view);
+    if (since.kind == Kind::kTime) request.set_since_ms(since.value + 1);
+    absl::Status status = Collect(&line, request, since.kind == Kind::kTime ? 1 : since.value);
+    history::PrintChanges(changes_, session.format() == cli::Format::kJson, shows_diffs_, view);
     if (IsFull()) std::cerr << "There may be older changes; --limit 0 shows all.\n";
     if (changes_.empty() && status.ok()) std::cerr << "No changes.\n";
     return status;
@@ -128,21 +119,19 @@ class PastHistoryCommand {
         break;
       }
       if (!plan.ok()) return plan.status();
-      const auto replay = scratch.Build(*plan, /*removes_compacted=*/false);
-      if (!replay.ok()) return replay.status();
-      const auto past = (*replay)->UncompactedView();
-      if (!past.ok()) return past.status();
-      const std::int64_t last = std::min(plan->point.value, (*past)->current_revision());
+      STELE_TRY_ASSIGN(const auto replay, scratch.Build(*plan, /*removes_compacted=*/false));
+      STELE_TRY_ASSIGN(const auto past, replay->UncompactedView());
+      const std::int64_t last = std::min(plan->point.value, past->current_revision());
       if (last < newest && newest - last < archive::kRevisionBump) {
         cli::Warn(absl::StrCat("the archive lacks revisions ", last + 1, " to ", newest));
       }
-      if ((*past)->compact_revision() >= newest) break;  // the first copy of a followed cluster
-      newest = (*past)->compact_revision();
+      if (past->compact_revision() >= newest) break;  // the first copy of a followed cluster
+      newest = past->compact_revision();
       request.set_min_revision(std::max(after, newest) + 1);
       request.set_max_revision(last);
-      if (absl::Status read = ReadPages(**past, request); !read.ok()) return read;
+      STELE_TRY(ReadPages(*past, request));
       stelepb::RevisionAtResponse since;
-      if (request.since_ms() > 0 && (*past)->RevisionAt(request.since_ms() - 1, &since).ok() &&
+      if (request.since_ms() > 0 && past->RevisionAt(request.since_ms() - 1, &since).ok() &&
           since.outcome() == stelepb::RevisionAtResponse::FOUND) {
         break;
       }
@@ -154,7 +143,7 @@ class PastHistoryCommand {
     do {
       request.set_limit(limit_ <= 0 ? 1000 : limit_ - std::ssize(changes_));
       stelepb::HistoryResponse page;
-      if (absl::Status read = past.ReadChangeLog(request, &page); !read.ok()) return read;
+      STELE_TRY(past.ReadChangeLog(request, &page));
       const std::string note = archive::LateChangesNote(past.follow().plan(), page);
       if (!note.empty()) std::cerr << note << "\n";
       changes_.insert(changes_.end(), page.changes().begin(), page.changes().end());

@@ -9,6 +9,7 @@
 #include "src/base/backup_url.h"
 #include "src/base/monotonic_time.h"
 #include "src/base/pki/client_files.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/command/exit_status.h"
 #include "src/command/poll.h"
@@ -69,7 +70,7 @@ absl::Status WriteConfig(const client::Caller& caller, StoredConfig* stored) {
 
 absl::Status UploadLastWrites(const client::Caller& caller, StoredConfig* stored) {
   constexpr absl::Duration kStandstill = absl::Seconds(20);  // longer than a claim
-  if (absl::Status written = WriteConfig(caller, stored); !written.ok()) return written;
+  STELE_TRY(WriteConfig(caller, stored));
   for (cli::Poll poll(absl::Milliseconds(50), kStandstill); poll.Wait();) {
     const absl::StatusOr<StoredConfig> now = ReadStoredConfig(caller);
     if (!now.ok()) continue;

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/command/progress.h"
 #include "src/command/runner.h"
@@ -35,24 +36,24 @@ struct Outcome {
 absl::Status VerifyReplay(const archive::ChosenArchive& from, const archive::Checkpoint& start,
                           std::uint64_t index, Outcome* outcome) {
   ScratchStore scratch;
-  const auto replay = scratch.Build(
-      {&from, {start}, {archive::Point::Kind::kIndex, static_cast<std::int64_t>(index)}},
-      /*removes_compacted=*/true);
-  if (!replay.ok()) return replay.status();
-  const absl::StatusOr<storage::KvHash> hash = (*replay)->View()->HashKv(0);
-  if (!hash.ok()) return hash.status();
-  const archive::Position end = (*replay)->position();
+  STELE_TRY_ASSIGN(
+      const auto replay,
+      scratch.Build(
+          {&from, {start}, {archive::Point::Kind::kIndex, static_cast<std::int64_t>(index)}},
+          /*removes_compacted=*/true));
+  STELE_TRY_ASSIGN(const storage::KvHash hash, replay->View()->HashKv(0));
+  const archive::Position end = replay->position();
   outcome->restores.push_back({{"archive_id", from.archive.id()},
                                {"from_revision", start.at.revision},
                                {"revision", end.revision},
                                {"time_ms", end.time_ms},
                                {"index", end.index},
-                               {"digests_compared", (*replay)->digests_compared()},
-                               {"hash_kv", hash->hash}});
+                               {"digests_compared", replay->digests_compared()},
+                               {"hash_kv", hash.hash}});
   if (!outcome->prints_text) return absl::OkStatus();
   cli::Session::Write(absl::StrFormat(
       "Restored %s from revision %d: %d state digests match, HashKV %d\n", archive::Describe(end),
-      start.at.revision, (*replay)->digests_compared(), hash->hash));
+      start.at.revision, replay->digests_compared(), hash.hash));
   return absl::OkStatus();
 }
 
@@ -60,8 +61,7 @@ absl::Status CheckIsWhole(const archive::ChosenArchive& from,
                           const stelepb::BackupProgress& progress) {
   for (const archive::Checkpoint& checkpoint : from.catalog.checkpoints) {
     std::set<std::string> chunks;
-    absl::Status status = archive::CheckCheckpoint(from.archive, from.catalog, checkpoint, &chunks);
-    if (!status.ok()) return status;
+    STELE_TRY(archive::CheckCheckpoint(from.archive, from.catalog, checkpoint, &chunks));
   }
   if (!progress.damaged().empty()) {
     return absl::DataLossError(absl::StrCat("the leader has found that ",
@@ -101,10 +101,9 @@ absl::Status CheckKeyOpensAncestors(const archive::Inventory& inventory, const s
     if (!child.is_encrypted()) break;  // it cannot hold a key
     if (!inventory.IsRestorable(child.parent())) continue;
     const absl::StatusOr<archive::ChosenArchive> parent = inventory.Choose(child.parent());
-    const absl::StatusOr<bool> fits =
-        parent.ok() ? archive::FitsKey(parent->archive) : parent.status();
-    if (!fits.ok()) return fits.status();
-    if (*fits) continue;
+    STELE_TRY_ASSIGN(const bool fits,
+                     parent.ok() ? archive::FitsKey(parent->archive) : parent.status());
+    if (fits) continue;
     return absl::FailedPreconditionError(absl::StrCat(
         "the key does not open the earlier archive ", child.parent(),
         "; keep that archive's own key for its history, or remove it with `stele backup prune ",
@@ -127,9 +126,7 @@ absl::Status VerifyArchive(const archive::ChosenArchive& from,
                           return each.last.index >= start->at.index;
                         })->last.index;
     if (std::next(start) != checkpoints.end()) end = std::min(end, std::next(start)->at.index);
-    if (absl::Status status = VerifyReplay(from, *start, end, outcome); !status.ok()) {
-      return status;
-    }
+    STELE_TRY(VerifyReplay(from, *start, end, outcome));
   }
   return whole;
 }
@@ -172,10 +169,9 @@ absl::Status VerifyParent(const archive::Inventory& inventory, const archive::Or
                           Outcome* outcome) {
   if (!inventory.IsRestorable(child.parent())) return absl::OkStatus();
   absl::StatusOr<archive::ChosenArchive> parent = inventory.Choose(child.parent());
-  const absl::StatusOr<bool> fits =
-      parent.ok() ? archive::FitsKey(parent->archive) : parent.status();
-  if (!fits.ok()) return fits.status();
-  if (!*fits) {  // encryption was turned off since
+  STELE_TRY_ASSIGN(const bool fits,
+                   parent.ok() ? archive::FitsKey(parent->archive) : parent.status());
+  if (!fits) {  // encryption was turned off since
     cli::Warn(absl::StrCat("the earlier archive ", child.parent(),
                            " was not read; verify it with --archive-id and its own --key-file"));
     return absl::OkStatus();
@@ -214,16 +210,15 @@ class VerifyCommand {
     if (arguments.size() > 1) return cli::Failure(cli::kExitBadArguments, "name at most one URL");
     StoredConfig stored;
     if (arguments.empty()) {
-      absl::StatusOr<StoredConfig> read = ReadStoredConfig(caller);
-      if (!read.ok()) return read.status();
-      stored = *std::move(read);
+      STELE_TRY_ASSIGN(StoredConfig read, ReadStoredConfig(caller));
+      stored = std::move(read);
     } else {
       stored.config.emplace().set_url(arguments[0]);
     }
     if (!stored.config) {
       return cli::Failure(cli::kExitError, "backup is off; name the URL of an archive");
     }
-    if (absl::Status valid = access_.Fill(&*stored.config); !valid.ok()) return valid;
+    STELE_TRY(access_.Fill(&*stored.config));
     // A copy of the key is judged by the archive. The advice for a member's key would be wrong.
     if (!access_.key_file.empty()) stored.config->clear_key_id();
     if (!archive_id_.empty()) {
@@ -252,21 +247,20 @@ class VerifyCommand {
  private:
   absl::Status Verify(const stelepb::BackupConfig& config, const stelepb::BackupProgress& progress,
                       Outcome* outcome) const {
-    const auto inventory = cli::ReadInventory(config, !access_.s3_credentials_file.empty());
-    if (!inventory.ok()) return inventory.status();
-    const absl::StatusOr<archive::ArchiveChain> line =
-        cli::ChooseLine(*inventory, progress.archive_id());
-    if (!line.ok()) return line.status();
-    const archive::ChosenArchive* const from = &line->newest();
+    STELE_TRY_ASSIGN(const auto inventory,
+                     cli::ReadInventory(config, !access_.s3_credentials_file.empty()));
+    STELE_TRY_ASSIGN(const archive::ArchiveChain line,
+                     cli::ChooseLine(inventory, progress.archive_id()));
+    const archive::ChosenArchive* const from = &line.newest();
     outcome->archive_id = from->archive.id();
     absl::Status status =
-        CheckCas(inventory->lineage, *from, config.includes_cas() && progress.holds_cas());
+        CheckCas(inventory.lineage, *from, config.includes_cas() && progress.holds_cas());
     if (status.ok()) status = VerifyArchive(*from, progress, reads_all_, outcome);
-    if (status.ok()) status = CheckKeyOpensAncestors(*inventory, from->archive.id());
+    if (status.ok()) status = CheckKeyOpensAncestors(inventory, from->archive.id());
     if (status.ok() && !reads_all_) status = ReadOlderObjects(*from);
     if (!status.ok() || !reads_all_) return status;
-    for (const archive::Origin& child : inventory->lineage.Ancestry(from->archive.id())) {
-      status = VerifyParent(*inventory, child, outcome);
+    for (const archive::Origin& child : inventory.lineage.Ancestry(from->archive.id())) {
+      status = VerifyParent(inventory, child, outcome);
       if (status.ok()) continue;
       outcome->is_damaged = absl::IsDataLoss(status);
       // It is not DataLoss, because a new checkpoint does not help.

@@ -2,6 +2,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "src/base/pki/setting_names.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/text_file.h"
 #include "src/client/server_errors.h"
 #include "src/command/result.h"
@@ -32,9 +33,8 @@ class ClusterAuthCommand {
     if (status.ok()) status = CheckNotAdopting(caller);
     if (!status.ok()) return status;
     const bool is_on = arguments[0] == "on";
-    const absl::StatusOr<bool> shares_users = SharesUsersWithSource(caller);
-    if (!shares_users.ok()) return shares_users.status();
-    if (*shares_users) {
+    STELE_TRY_ASSIGN(const bool shares_users, SharesUsersWithSource(caller));
+    if (shares_users) {
       status = ConfirmAsAtSource(caller, is_on);
     } else {
       status = is_on ? TurnOn(caller) : TurnOff(caller);
@@ -48,9 +48,8 @@ class ClusterAuthCommand {
 
  private:
   static absl::Status ConfirmAsAtSource(const client::Caller& caller, bool is_on) {
-    const auto auth = caller.client->AuthStatus(caller.options);
-    if (!auth.ok()) return auth.status();
-    if (auth->enabled() == is_on) {
+    STELE_TRY_ASSIGN(const auto auth, caller.client->AuthStatus(caller.options));
+    if (auth.enabled() == is_on) {
       return is_on ? absl::OkStatus() : PutSetting(caller, pki::kAuthInitializedSetting, "");
     }
     return absl::FailedPreconditionError(absl::StrCat(
@@ -66,17 +65,16 @@ class ClusterAuthCommand {
 
   // The Helm chart runs this, so it can be repeated, and a rollback must not need the cluster.
   absl::Status ChangePassword(const cli::Session& session, const client::Caller& caller) const {
-    const absl::StatusOr<std::string> content = text::ReadTextFile(password_file_);
-    if (!content.ok()) return content.status();
-    const std::string password = WithoutNewlines(*content);
+    STELE_TRY_ASSIGN(const std::string content, text::ReadTextFile(password_file_));
+    const std::string password = WithoutNewlines(content);
     if (password.empty() || absl::StrContains(password, "\n")) {
       return cli::Failure(cli::kExitBadArguments,
                           password_file_ + ": must have one line, with the password");
     }
     const cli::GlobalFlags& flags = session.flags();
-    const auto root = session.ClientOf(flags.endpoints, flags.Tls(), "root", password);
-    if (!root.ok()) return root.status();
-    const auto known = (*root)->AuthStatus(caller.options);
+    STELE_TRY_ASSIGN(const auto root,
+                     session.ClientOf(flags.endpoints, flags.Tls(), "root", password));
+    const auto known = root->AuthStatus(caller.options);
     if (!known.ok() && flags.user == "root" && WithoutNewlines(flags.password) == password) {
       cli::Warn(
           absl::StrCat(known.status().message(), "; the password stays, so nothing is changed"));
@@ -84,16 +82,15 @@ class ClusterAuthCommand {
       return absl::OkStatus();
     }
     if (!known.ok() || !known->enabled()) {
-      const absl::StatusOr<bool> shares_users = SharesUsersWithSource(caller);
-      if (!shares_users.ok()) return shares_users.status();
-      if (*shares_users) {
+      STELE_TRY_ASSIGN(const bool shares_users, SharesUsersWithSource(caller));
+      if (shares_users) {
         return absl::FailedPreconditionError(
             "this would also change root's password at the source, because both clusters have the "
             "same users. Change it at the source");
       }
       absl::Status status =
           caller.client->UserChangePassword("root", password, caller.options).status();
-      if (status.ok() && known.ok()) status = (*root)->AuthEnable(caller.options).status();
+      if (status.ok() && known.ok()) status = root->AuthEnable(caller.options).status();
       if (!status.ok()) return status;
     }
     cli::PrintResult("Authentication is on, and root has that password.\n",
@@ -108,13 +105,13 @@ class ClusterAuthCommand {
           client.UserAdd("root", std::nullopt, caller.options).status()}) {
       if (!added.ok() && !client::IsUserOrRoleDuplicate(added)) return added;
     }
-    const absl::Status granted = client.UserGrantRole("root", "root", caller.options).status();
-    return granted.ok() ? client.AuthEnable(caller.options).status() : granted;
+    STELE_TRY(client.UserGrantRole("root", "root", caller.options).status());
+    return client.AuthEnable(caller.options).status();
   }
 
   static absl::Status TurnOff(const client::Caller& caller) {
-    const absl::Status noted = PutSetting(caller, pki::kAuthInitializedSetting, "");
-    return noted.ok() ? caller.client->AuthDisable(caller.options).status() : noted;
+    STELE_TRY(PutSetting(caller, pki::kAuthInitializedSetting, ""));
+    return caller.client->AuthDisable(caller.options).status();
   }
 
   std::string password_file_;

@@ -11,6 +11,7 @@
 #include "src/base/pki/key_pair.h"
 #include "src/base/pki/private_file.h"
 #include "src/base/pki/setting_names.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/client/server_errors.h"
 #include "src/command/confirm.h"
@@ -30,13 +31,11 @@ namespace {
 absl::Status PrepareUser(const client::Caller& caller, const RoleChange& change, bool exists) {
   client::Client& client = *caller.client;
   if (!exists) {
-    absl::Status added = client.UserAdd(change.user, std::nullopt, caller.options).status();
-    if (!added.ok()) return added;
+    STELE_TRY(client.UserAdd(change.user, std::nullopt, caller.options).status());
     AnnounceAtSource(caller, "the user " + change.user + " was added");
   }
   for (const std::string& role : change.added) {
-    absl::Status granted = client.UserGrantRole(change.user, role, caller.options).status();
-    if (!granted.ok()) return granted;
+    STELE_TRY(client.UserGrantRole(change.user, role, caller.options).status());
     AnnounceAtSource(caller, "the role " + role + " was granted");
   }
   return absl::OkStatus();
@@ -63,33 +62,27 @@ class IssueCommand {
 
   absl::Status Run(cli::Session& session, const client::Caller& caller,
                    const cli::Arguments& arguments) {
-    if (absl::Status checked = Check(arguments); !checked.ok()) return checked;
+    STELE_TRY(Check(arguments));
     const std::string& user = arguments[0];
-    const absl::StatusOr<pki::Registry> registry = ReadRegistry(caller);
-    if (!registry.ok()) return registry.status();
-    if (absl::Status free = CheckDirectory(user); !free.ok()) return free;
+    STELE_TRY_ASSIGN(const pki::Registry registry, ReadRegistry(caller));
+    STELE_TRY(CheckDirectory(user));
     const auto known = caller.client->UserGet(user, caller.options);
     if (!known.ok() && !client::IsUserNotFound(known.status())) return known.status();
     // The certificates of a deleted user are revoked below.
     const RoleChange change =
         known.ok() ? PlanRoleChange(user, {known->roles().begin(), known->roles().end()}, roles_,
-                                    UnrevokedIdsOf(*registry, user))
+                                    UnrevokedIdsOf(registry, user))
                    : PlanRoleChange(user, {}, roles_, {});
-    if (absl::Status meant = Announce(caller, change, known.ok()); !meant.ok()) return meant;
+    STELE_TRY(Announce(caller, change, known.ok()));
     // This creates the key, so a directory that cannot be written fails before any role changes.
-    if (const auto made = pki::SigningRequestOfKeyFile(files_.key()); !made.ok()) {
-      return made.status();
-    }
-    const absl::StatusOr<bool> is_new_user = RevokeIfDeleted(caller, *registry, user);
+    STELE_TRY(pki::SigningRequestOfKeyFile(files_.key()).status());
+    const absl::StatusOr<bool> is_new_user = RevokeIfDeleted(caller, registry, user);
     if (!is_new_user.ok()) return is_new_user.status();
-    if (absl::Status made = PrepareUser(caller, change, known.ok()); !made.ok()) return made;
-    const absl::StatusOr<std::string> key = RegisterKey(caller, user);
-    if (!key.ok()) return key.status();
-    absl::Status status =
-        pki::WritePrivateFile(files_.ca(), pki::ClientBundle(registry->authorities));
-    if (!status.ok()) return status;
+    STELE_TRY(PrepareUser(caller, change, known.ok()));
+    STELE_TRY_ASSIGN(const std::string key, RegisterKey(caller, user));
+    STELE_TRY(pki::WritePrivateFile(files_.ca(), pki::ClientBundle(registry.authorities)));
     const auto renewal = pki::RenewClient(client::AskJoinPort, session.flags().endpoints, files_,
-                                          {.registered_key = *key});
+                                          {.registered_key = key});
     if (!renewal.ok()) {
       return absl::FailedPreconditionError(absl::StrCat(
           "no certificate from the join port (client port + 3): ", renewal.status().message()));
@@ -153,18 +146,16 @@ class IssueCommand {
   // certificate that was revoked or forgotten is never used again.
   absl::StatusOr<std::string> RegisterKey(const client::Caller& caller,
                                           const std::string& user) const {
-    const absl::StatusOr<pki::Registry> registry = ReadRegistry(caller);
-    if (!registry.ok()) return registry.status();
-    const absl::StatusOr<pki::KeyPair> pair = pki::ReadKeyPair(files_.stem());
-    if (!pair.ok()) return pair.status();
-    const auto found = pki::FindClient(*registry, pki::IdOfKey(pair->key), pair->certificate);
+    STELE_TRY_ASSIGN(const pki::Registry registry, ReadRegistry(caller));
+    STELE_TRY_ASSIGN(const pki::KeyPair pair, pki::ReadKeyPair(files_.stem()));
+    const auto found = pki::FindClient(registry, pki::IdOfKey(pair.key), pair.certificate);
     const bool is_in_use =
-        found.ok() && registry->clients.at(pki::kClientsPrefix + *found).user() == user;
+        found.ok() && registry.clients.at(pki::kClientsPrefix + *found).user() == user;
     if (is_in_use) {
       cli::Warn("the directory keeps its key and ID; for another host, give another --out");
     }
-    const bool is_unused = absl::IsNotFound(found.status()) && pair->certificate.empty();
-    absl::StatusOr<std::string> key = is_in_use || is_unused ? pair->key : pki::NewKey();
+    const bool is_unused = absl::IsNotFound(found.status()) && pair.certificate.empty();
+    absl::StatusOr<std::string> key = is_in_use || is_unused ? pair.key : pki::NewKey();
     if (!key.ok()) return key;
     const std::string key_id = pki::IdOfKey(*key);
     const std::string id = is_in_use ? *found : key_id;
@@ -172,9 +163,7 @@ class IssueCommand {
     record.set_user(user);
     record.set_lifetime_s(absl::ToInt64Seconds(ttl_));
     if (key_id != id) record.set_key_id(key_id);
-    const absl::Status status =
-        PutSetting(caller, pki::kClientsPrefix + id, record.SerializeAsString());
-    if (!status.ok()) return status;
+    STELE_TRY(PutSetting(caller, pki::kClientsPrefix + id, record.SerializeAsString()));
     return key;
   }
 
@@ -231,26 +220,24 @@ class CertStatusCommand {
     if (!arguments.empty()) {
       return cli::Failure(cli::kExitBadArguments, "cert status takes no arguments");
     }
-    const absl::StatusOr<pki::Registry> registry = ReadRegistry(caller);
-    if (!registry.ok()) return registry.status();
-    const stelepb::Authorities& authorities = registry->authorities;
+    STELE_TRY_ASSIGN(const pki::Registry registry, ReadRegistry(caller));
+    const stelepb::Authorities& authorities = registry.authorities;
     AddAuthority(authorities.current(), "current");
     if (authorities.has_next()) AddAuthority(authorities.next(), "next");
     for (const status::MemberState& member : status::SurveyorOf(session).Run().members) {
-      const auto root = registry->root_certificate_ids.find(
+      const auto root = registry.root_certificate_ids.find(
           pki::MemberSetting(pki::kConfirmationsPrefix, member.id));
       Add("member", status::NameOf(member),
           member.report ? std::min(member.report->client_certificate_end_ms(),
                                    member.report->peer_certificate_end_ms())
                         : 0,
           member.report ? "renews itself" : "does not answer",
-          root == registry->root_certificate_ids.end() ? "" : root->second);
+          root == registry.root_certificate_ids.end() ? "" : root->second);
     }
-    AddClients(*registry);
+    AddClients(registry);
     if (authorities.step() != stelepb::Authorities::STABLE) {
-      const absl::StatusOr<std::string> rotation = DescribeRotation(caller, *registry);
-      if (!rotation.ok()) return rotation.status();
-      std::cerr << "CA rotation, " << *rotation << "\n";
+      STELE_TRY_ASSIGN(const std::string rotation, DescribeRotation(caller, registry));
+      std::cerr << "CA rotation, " << rotation << "\n";
     }
     // Scripts may take the state for the last column.
     if (!lists_ids_ && !lists_revoked_ && !cli::OutputIsTerminal()) {

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/base/finalization.h"
 #include "src/base/status/verdict.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/command/result.h"
 #include "src/stele/cluster/commands.h"
@@ -50,22 +51,20 @@ class FinalizeCommand {
     if (!arguments.empty()) {
       return cli::Failure(cli::kExitBadArguments, "cluster finalize takes no arguments");
     }
-    absl::Status result = CheckAllAreUpgraded(status::SurveyorOf(session).Run(), is_forced_);
-    if (result.ok()) result = PutSetting(caller, kFinalizeSetting, "");
-    if (!result.ok()) return result;
+    STELE_TRY(CheckAllAreUpgraded(status::SurveyorOf(session).Run(), is_forced_));
+    STELE_TRY(PutSetting(caller, kFinalizeSetting, ""));
     // An older member stores the setting without effect.
-    const auto report = client::Report(caller);
-    if (!report.ok()) return report.status();
-    if (report->upgrade() != stelepb::ReportResponse::FINALIZED) {
+    STELE_TRY_ASSIGN(const auto report, client::Report(caller));
+    if (report.upgrade() != stelepb::ReportResponse::FINALIZED) {
       return cli::Failure(cli::kExitError,
                           "the cluster is not finalized; check the members' versions with `stele "
                           "status`, and try again");
     }
     cli::PrintResult(
-        absl::StrCat("The cluster is finalized for Stele ", text::Printable(report->version()),
-                     ". Release ", ReleaseLeftBehind(report->allowed_rule()),
+        absl::StrCat("The cluster is finalized for Stele ", text::Printable(report.version()),
+                     ". Release ", ReleaseLeftBehind(report.allowed_rule()),
                      " and earlier ones cannot open its data.\n"),
-        {{"version", report->version()}});
+        {{"version", report.version()}});
     return absl::OkStatus();
   }
 

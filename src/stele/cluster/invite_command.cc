@@ -11,6 +11,7 @@
 #include "src/base/pki/client_files.h"
 #include "src/base/pki/private_file.h"
 #include "src/base/pki/token.h"
+#include "src/base/status_macros.h"
 #include "src/command/discovery/service.h"
 #include "src/command/listing.h"
 #include "src/command/records/fleet_root.h"
@@ -23,9 +24,8 @@ namespace {
 // A role that exists keeps its permissions, unless it has none.
 absl::Status PrepareAgentRole(const client::Caller& caller) {
   client::Client& client = *caller.client;
-  const auto auth = client.AuthStatus(caller.options);
-  if (!auth.ok()) return auth.status();
-  if (!auth->enabled()) {
+  STELE_TRY_ASSIGN(const auto auth, client.AuthStatus(caller.options));
+  if (!auth.enabled()) {
     return absl::FailedPreconditionError(
         "authentication is off, so an agent could do anything; run `stele cluster auth on` first");
   }
@@ -47,14 +47,14 @@ absl::Status PrepareAgentRole(const client::Caller& caller) {
 
 // The value of --join: the voters that have started, first the one that answers.
 absl::StatusOr<std::string> JoinAddresses(const client::Caller& caller) {
-  const auto listed = caller.client->MemberList(/*linearizable=*/false, caller.options);
-  if (!listed.ok()) return listed.status();
+  STELE_TRY_ASSIGN(const auto listed,
+                   caller.client->MemberList(/*linearizable=*/false, caller.options));
   std::vector<std::string> addresses;
-  for (const etcdserverpb::Member& member : listed->members()) {
+  for (const etcdserverpb::Member& member : listed.members()) {
     if (member.islearner() || member.clienturls().empty()) continue;
     const absl::StatusOr<pki::Address> address = pki::ParseAddress(member.clienturls(0));
     if (!address.ok()) continue;
-    const bool answers = member.id() == listed->header().member_id();
+    const bool answers = member.id() == listed.header().member_id();
     addresses.insert(answers ? addresses.begin() : addresses.end(), address->Text());
   }
   return absl::StrJoin(addresses, ",");
@@ -76,15 +76,13 @@ class InviteCommand {
     if (ttl_ < absl::Seconds(1) || ttl_ > absl::Hours(30 * 24)) {
       return cli::Failure(cli::kExitBadArguments, "--ttl: must be from 1s to 30d");
     }
-    const absl::StatusOr<pki::Registry> registry = ReadRegistry(caller);
-    if (!registry.ok()) return registry.status();
-    if (registry->authorities.step() != stelepb::Authorities::STABLE) {
+    STELE_TRY_ASSIGN(const pki::Registry registry, ReadRegistry(caller));
+    if (registry.authorities.step() != stelepb::Authorities::STABLE) {
       return absl::FailedPreconditionError(
           "the CAs are being rotated; `stele cert rotate-ca` waits until that has finished");
     }
-    const absl::StatusOr<std::string> addresses = JoinAddresses(caller);
-    if (!addresses.ok()) return addresses.status();
-    const pki::Token token{pki::IdOf(registry->authorities.current()), pki::RandomHex()};
+    STELE_TRY_ASSIGN(const std::string addresses, JoinAddresses(caller));
+    const pki::Token token{pki::IdOf(registry.authorities.current()), pki::RandomHex()};
     const absl::Time expires = absl::Now() + ttl_;
     stelepb::Invite invite;
     invite.set_authority_id(token.authority_id);
@@ -96,7 +94,7 @@ class InviteCommand {
     }
     if (status.ok() && !out_.empty()) status = pki::WritePrivateFile(out_, token.Text() + "\n");
     const bool adopts = !for_agent_ && absl::IsFailedPrecondition(CheckNotAdopting(caller));
-    if (status.ok()) Print(session, token, *addresses, expires, adopts);
+    if (status.ok()) Print(session, token, addresses, expires, adopts);
     return status;
   }
 

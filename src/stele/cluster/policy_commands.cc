@@ -10,6 +10,7 @@
 #include "absl/time/clock.h"
 #include "src/base/pki/address.h"
 #include "src/base/pki/setting_names.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/time_text.h"
 #include "src/client/boot_time.h"
 #include "src/command/listing.h"
@@ -75,7 +76,7 @@ class SetCommand {
 
   absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
                    const cli::Arguments& arguments) const {
-    if (absl::Status refused = RefuseArguments(arguments); !refused.ok()) return refused;
+    STELE_TRY(RefuseArguments(arguments));
     if (voters_.empty() && replace_after_.empty()) {
       return cli::Failure(cli::kExitBadArguments, "give --voters or --replace-after");
     }
@@ -137,11 +138,11 @@ class ShowCommand {
 
   static absl::Status Run(cli::Session& session, const client::Caller& caller,
                           const cli::Arguments& arguments) {
-    if (absl::Status refused = RefuseArguments(arguments); !refused.ok()) return refused;
+    STELE_TRY(RefuseArguments(arguments));
     const auto settings = client::ListSettings(caller, "cluster/");
     if (!settings.ok()) return ExplainSettingsError(settings.status());
-    const auto listed = caller.client->MemberList(/*linearizable=*/true, caller.options);
-    if (!listed.ok()) return listed.status();
+    STELE_TRY_ASSIGN(const auto listed,
+                     caller.client->MemberList(/*linearizable=*/true, caller.options));
     std::map<std::string, std::string> values;
     for (const stelepb::Setting& each : settings->settings()) values[each.name()] = each.value();
     ClusterPolicy policy;
@@ -150,7 +151,7 @@ class ShowCommand {
     text::Json json = PolicyJson(policy);
     json["members"] = text::Json::array();
     const char* const learner = policy.voters() > 0 ? "spare" : "learner";
-    for (const etcdserverpb::Member& member : listed->members()) {
+    for (const etcdserverpb::Member& member : listed.members()) {
       stelepb::MemberPlacement placement;
       const std::string& value = values[pki::MemberSetting(pki::kPlacementsPrefix, member.id())];
       if (!placement.ParseFromString(value)) placement.Clear();
@@ -177,7 +178,7 @@ class HoldCommand {
 
   absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
                    const cli::Arguments& arguments) const {
-    if (absl::Status refused = RefuseArguments(arguments); !refused.ok()) return refused;
+    STELE_TRY(RefuseArguments(arguments));
     const absl::StatusOr<absl::Duration> hold =
         duration_ == "0" ? absl::ZeroDuration() : text::ParseDuration(duration_);
     if (!hold.ok() || *hold > absl::Hours(365 * 24)) {
@@ -247,10 +248,10 @@ class ResizeCommand {
 
   // The size comes first, so that a removed pod that still runs is not added again.
   absl::Status Attempt(const client::Caller& caller) {
-    const auto listed = caller.client->MemberList(/*linearizable=*/true, caller.options);
-    if (!listed.ok()) return listed.status();
+    STELE_TRY_ASSIGN(const auto listed,
+                     caller.client->MemberList(/*linearizable=*/true, caller.options));
     std::map<std::uint32_t, std::uint64_t, std::greater<>> leaving;
-    for (const etcdserverpb::Member& member : listed->members()) {
+    for (const etcdserverpb::Member& member : listed.members()) {
       const auto ordinal =
           member.peerurls().empty() ? std::nullopt : pki::PodOrdinalOf(member.peerurls(0));
       if (!ordinal) {

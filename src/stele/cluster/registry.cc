@@ -9,6 +9,7 @@
 #include "absl/time/clock.h"
 #include "src/base/pki/setting_names.h"
 #include "src/base/status/follow_findings.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 
 namespace stele::cluster {
@@ -87,10 +88,10 @@ absl::StatusOr<std::string> DescribeRotation(const client::Caller& caller,
                                  "step 3 of 3: the members get new certificates"};
   const auto step = static_cast<std::size_t>(registry.authorities.step());
   std::string text = step < kSteps.size() ? kSteps.at(step) : "a step that needs a newer stele";
-  const auto listed = caller.client->MemberList(/*linearizable=*/false, caller.options);
-  if (!listed.ok()) return listed.status();
+  STELE_TRY_ASSIGN(const auto listed,
+                   caller.client->MemberList(/*linearizable=*/false, caller.options));
   std::set<std::string> members;
-  for (const etcdserverpb::Member& member : listed->members()) {
+  for (const etcdserverpb::Member& member : listed.members()) {
     if (pki::HasConfirmed(registry, member.id())) continue;
     members.insert(member.name().empty() ? absl::StrCat(absl::Hex(member.id())) : member.name());
   }

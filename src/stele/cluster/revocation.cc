@@ -7,6 +7,7 @@
 #include "src/base/finalization.h"
 #include "src/base/pki/client_files.h"
 #include "src/base/pki/setting_names.h"
+#include "src/base/status_macros.h"
 #include "src/client/boot_time.h"
 #include "src/client/server_errors.h"
 #include "src/command/poll.h"
@@ -19,10 +20,9 @@ absl::Status PutRevocation(const client::Caller& caller, const pki::Registry& re
                            const std::string& name, stelepb::Revocation revocation,
                            std::uint64_t if_version) {
   // A member of that release would store the setting and ignore it.
-  const auto report = client::Report(caller);
-  if (!report.ok()) return report.status();
-  if (report->version().starts_with("0.3.")) return NotFinalizedError("revoking a certificate");
-  const stelepb::FollowPlan& plan = report->follow().plan();
+  STELE_TRY_ASSIGN(const auto report, client::Report(caller));
+  if (report.version().starts_with("0.3.")) return NotFinalizedError("revoking a certificate");
+  const stelepb::FollowPlan& plan = report.follow().plan();
   if (revocation.generation() > 0 && plan.phase() == stelepb::FollowPlan::FOLLOWING) {
     cli::Warn(absl::StrCat("the cluster that this one follows has its own certificates of ",
                            revocation.user(), "; revoke them there too"));
@@ -57,7 +57,7 @@ absl::Status RemoveRecord(const client::Caller& caller, const pki::Registry& reg
   // An agent could otherwise repeat its enrolment.
   for (const auto& [name, invite] : registry.invites) {
     if (invite.used_by() != id) continue;
-    if (absl::Status removed = RemoveSetting(caller, name); !removed.ok()) return removed;
+    STELE_TRY(RemoveSetting(caller, name));
   }
   return RemoveSetting(caller, record->first);
 }
@@ -69,17 +69,15 @@ absl::Status RevokeCertificate(const client::Caller& caller, const pki::Registry
   revocation.set_user(certificate.user);
   const auto record = registry.clients.find(pki::kClientsPrefix + certificate.id);
   if (record != registry.clients.end()) revocation.set_key_id(record->second.key_id());
-  const absl::Status status = PutRevocation(caller, registry, name, revocation, 0);
-  return status.ok() ? RemoveRecord(caller, registry, certificate.id) : status;
+  STELE_TRY(PutRevocation(caller, registry, name, revocation, 0));
+  return RemoveRecord(caller, registry, certificate.id);
 }
 
 absl::Status RevokeUser(const client::Caller& caller, const pki::Registry& registry,
                         const std::string& user) {
   // The IDs come first, or one of them could be renewed into the new generation.
   for (const std::string& id : CertificateIdsOf(registry, user)) {
-    if (absl::Status status = RevokeCertificate(caller, registry, {user, id}); !status.ok()) {
-      return status;
-    }
+    STELE_TRY(RevokeCertificate(caller, registry, {user, id}));
   }
   stelepb::Revocation revocation;
   revocation.set_user(user);

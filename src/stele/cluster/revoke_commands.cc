@@ -9,6 +9,7 @@
 #include "src/base/pki/client_files.h"
 #include "src/base/pki/private_file.h"
 #include "src/base/pki/setting_names.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/command/own_connection.h"
 #include "src/command/result.h"
@@ -93,34 +94,32 @@ class RevokeCommand {
       return cli::Failure(cli::kExitBadArguments,
                           "cert revoke needs one ID, file or directory, or else --all-of USER");
     }
-    const absl::StatusOr<pki::Registry> registry = ReadRegistry(caller);
-    if (!registry.ok()) return registry.status();
-    const absl::StatusOr<pki::ClientIdentity> target =
-        user_.empty() ? FindCertificate(*registry, arguments[0]) : pki::ClientIdentity{user_, ""};
-    if (!target.ok()) return target.status();
+    STELE_TRY_ASSIGN(const pki::Registry registry, ReadRegistry(caller));
+    STELE_TRY_ASSIGN(const pki::ClientIdentity target, user_.empty()
+                                                           ? FindCertificate(registry, arguments[0])
+                                                           : pki::ClientIdentity{user_, ""});
     const auto own = pki::Describe(pki::ReadPrivateFile(session.flags().cert).value_or(""));
-    if (own.ok() && registry->clients.contains(pki::kClientsPrefix + own->client.id) &&
-        (own->client.id == target->id || own->name == user_)) {
+    if (own.ok() && registry.clients.contains(pki::kClientsPrefix + own->client.id) &&
+        (own->client.id == target.id || own->name == user_)) {
       return absl::FailedPreconditionError(
           "this command is using that certificate; run it with another one, such as a member's "
           "pki/root");
     }
-    absl::Status status = user_.empty() ? RevokeCertificate(caller, *registry, *target)
-                                        : RevokeUser(caller, *registry, user_);
-    if (!status.ok()) return status;
+    STELE_TRY(user_.empty() ? RevokeCertificate(caller, registry, target)
+                            : RevokeUser(caller, registry, user_));
     AwaitRevocation(session);
-    const std::string user = text::Printable(target->user);
-    if (!user_.empty() && IsUnknown(caller, *registry)) {
+    const std::string user = text::Printable(target.user);
+    if (!user_.empty() && IsUnknown(caller, registry)) {
       return absl::NotFoundError(
           absl::StrCat("the cluster knows no user or certificate named ", user,
                        "; check the spelling. Any certificate with that name is revoked now"));
     }
     cli::PrintResult(
-        user_.empty() ? absl::StrCat("Revoked the certificate ", target->id, " of ", user,
+        user_.empty() ? absl::StrCat("Revoked the certificate ", target.id, " of ", user,
                                      ", with its copies and renewals.\n")
                       : absl::StrCat("Revoked all certificates of ", user, ".\n"),
-        {{"user", target->user},
-         {"ids", user_.empty() ? std::vector{target->id} : CertificateIdsOf(*registry, user_)}});
+        {{"user", target.user},
+         {"ids", user_.empty() ? std::vector{target.id} : CertificateIdsOf(registry, user_)}});
     return absl::OkStatus();
   }
 
@@ -147,24 +146,22 @@ class ForgetCommand {
       return cli::Failure(cli::kExitBadArguments, "cert forget needs the name of one user");
     }
     const std::string user = text::Printable(arguments[0]);
-    const absl::StatusOr<pki::Registry> registry = ReadRegistry(caller);
-    if (!registry.ok()) return registry.status();
-    const std::vector<std::string> ids = CertificateIdsOf(*registry, arguments[0]);
+    STELE_TRY_ASSIGN(const pki::Registry registry, ReadRegistry(caller));
+    const std::vector<std::string> ids = CertificateIdsOf(registry, arguments[0]);
     if (ids.empty()) {
       return absl::NotFoundError(user + " has no certificate; `stele cert status` lists them");
     }
-    const absl::StatusOr<bool> is_revoked = RevokeIfDeleted(caller, *registry, arguments[0]);
-    if (!is_revoked.ok()) return is_revoked.status();
-    for (const std::string& id : *is_revoked ? std::vector<std::string>() : ids) {
-      if (absl::Status removed = RemoveRecord(caller, *registry, id); !removed.ok()) return removed;
+    STELE_TRY_ASSIGN(const bool is_revoked, RevokeIfDeleted(caller, registry, arguments[0]));
+    for (const std::string& id : is_revoked ? std::vector<std::string>() : ids) {
+      STELE_TRY(RemoveRecord(caller, registry, id));
     }
     cli::PrintResult(
         absl::StrCat("The certificates of ", user, " will not be renewed. ",
-                     *is_revoked ? "They are revoked, because the user was deleted.\n"
-                                 : "They work until they expire, unless you run `stele "
-                                   "cert revoke --all-of` or `stele cert rotate-ca`.\n"),
-        {{"user", arguments[0]}, {"ids", ids}, {"is_revoked", *is_revoked}});
-    if (!*is_revoked) {
+                     is_revoked ? "They are revoked, because the user was deleted.\n"
+                                : "They work until they expire, unless you run `stele "
+                                  "cert revoke --all-of` or `stele cert rotate-ca`.\n"),
+        {{"user", arguments[0]}, {"ids", ids}, {"is_revoked", is_revoked}});
+    if (!is_revoked) {
       std::cerr << "To revoke them: stele cert revoke --all-of " << cli::AsArgument(arguments[0])
                 << cli::OwnConnectionWords() << "\n";
     }

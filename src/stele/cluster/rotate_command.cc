@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "src/base/pki/setting_names.h"
+#include "src/base/status_macros.h"
 #include "src/command/result.h"
 #include "src/stele/cluster/commands.h"
 #include "src/stele/cluster/registry.h"
@@ -28,7 +29,7 @@ class RotateCommand {
     if (!arguments.empty()) {
       return cli::Failure(cli::kExitBadArguments, "cert rotate-ca takes no arguments");
     }
-    if (absl::Status adopting = CheckNotAdopting(caller); !adopting.ok()) return adopting;
+    STELE_TRY(CheckNotAdopting(caller));
     absl::StatusOr<std::string> old_id = Request(caller);
     while (absl::IsAborted(old_id.status())) old_id = Request(caller);
     if (!old_id.ok()) return old_id.status();
@@ -41,19 +42,16 @@ class RotateCommand {
  private:
   // Returns the ID of the CA that is to go. A rotation that is under way continues.
   absl::StatusOr<std::string> Request(const client::Caller& caller) const {
-    const absl::StatusOr<pki::Registry> registry = ReadRegistry(caller);
-    if (!registry.ok()) return registry.status();
-    stelepb::Authorities wanted = registry->authorities;
+    STELE_TRY_ASSIGN(const pki::Registry registry, ReadRegistry(caller));
+    stelepb::Authorities wanted = registry.authorities;
     if (wanted.step() == stelepb::Authorities::STABLE) {
       wanted.set_step(stelepb::Authorities::REQUESTED);
     }
     if (skips_clients_) wanted.set_skips_clients(true);
     if (grace_ > absl::ZeroDuration()) wanted.set_grace_s(absl::ToInt64Seconds(grace_));
     const std::string value = wanted.SerializeAsString();
-    if (value != registry->authorities.SerializeAsString()) {
-      const absl::Status put =
-          PutSetting(caller, pki::kAuthoritiesSetting, value, registry->version);
-      if (!put.ok()) return put;
+    if (value != registry.authorities.SerializeAsString()) {
+      STELE_TRY(PutSetting(caller, pki::kAuthoritiesSetting, value, registry.version));
     }
     return pki::IdOf(wanted.current());
   }

@@ -4,6 +4,7 @@
 #include <optional>
 #include <set>
 
+#include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/client/boot_time.h"
 #include "src/command/discovery/service.h"
@@ -31,15 +32,14 @@ absl::Status AddEntries(const client::Caller& caller, client::KeyRange range,
     etcdserverpb::RangeRequest request =
         client::GetOf(range, {.limit = kPageKeys, .keys_only = true});
     request.set_serializable(true);
-    const auto read = caller.client->Range(request, caller.options);
-    if (!read.ok()) return read.status();
-    for (const mvccpb::KeyValue& kv : read->kvs()) {
+    STELE_TRY_ASSIGN(const auto read, caller.client->Range(request, caller.options));
+    for (const mvccpb::KeyValue& kv : read.kvs()) {
       const std::size_t slash = kv.key().find('/', typed_bytes);
       const std::string name = kv.key().substr(0, std::min(slash, kv.key().size()) + 1);
       names.insert(name);
       range.key = slash == std::string::npos ? name + '\0' : client::PrefixRangeEnd(name);
     }
-    if (!read->more()) break;
+    if (!read.more()) break;
   }
   return absl::OkStatus();
 }

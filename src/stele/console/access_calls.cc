@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "src/base/status_macros.h"
 #include "src/command/own_grants.h"
 
 namespace stele::console {
@@ -15,11 +16,10 @@ Answer ReadAccess(const client::Caller& caller) {
   // Some releases of etcd tell only the root role, and only if authentication is on.
   const auto auth = caller.client->AuthStatus(caller.options);
   if (auth.ok() && !auth->enabled()) return answer;
-  const absl::StatusOr<std::vector<client::KeyRange>> ranges = cli::ReadableRanges(caller);
-  if (!ranges.ok()) return ranges.status();
+  STELE_TRY_ASSIGN(const std::vector<client::KeyRange> ranges, cli::ReadableRanges(caller));
   std::vector<std::string> prefixes;
   std::set<std::string> keys;
-  for (const client::KeyRange& range : *ranges) {
+  for (const client::KeyRange& range : ranges) {
     const client::KeyRange all = client::KeyRange::All();
     if (range.key <= all.key && range.end == all.end) return answer;
     if (range.end.empty()) {
@@ -29,10 +29,11 @@ Answer ReadAccess(const client::Caller& caller) {
         prefixes.push_back(range.key);
       }
     } else {
-      const auto read = caller.client->Range(
-          client::GetOf(range, {.limit = kKeysOfRange, .keys_only = true}), caller.options);
-      if (!read.ok()) return read.status();
-      for (const mvccpb::KeyValue& kv : read->kvs()) keys.insert(kv.key());
+      STELE_TRY_ASSIGN(
+          const auto read,
+          caller.client->Range(client::GetOf(range, {.limit = kKeysOfRange, .keys_only = true}),
+                               caller.options));
+      for (const mvccpb::KeyValue& kv : read.kvs()) keys.insert(kv.key());
     }
   }
   answer["is_restricted"] = true;

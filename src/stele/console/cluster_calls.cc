@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/stele/delivery/rollout_survey.h"
 #include "src/stele/history/visible_keys.h"
 #include "src/stele/status/activity.h"
@@ -85,10 +86,10 @@ Answer Members::Watchers() {
       silent.push_back(status::NameOf(member));
       continue;
     }
-    const auto listed = status::VisibleWatchers(surveyor_.CallerOf(member), &request);
-    if (!listed.ok()) return listed.status();
-    total += listed->total();
-    for (const stelepb::WatcherInfo& watcher : listed->watchers()) {
+    STELE_TRY_ASSIGN(const auto listed,
+                     status::VisibleWatchers(surveyor_.CallerOf(member), &request));
+    total += listed.total();
+    for (const stelepb::WatcherInfo& watcher : listed.watchers()) {
       watchers.push_back(status::WatcherJson(member, watcher));
     }
   }
@@ -102,9 +103,8 @@ Answer ReadLeases(const client::Caller& caller, Fields& fields) {
   const auto offset = static_cast<std::size_t>(fields.Number("offset"));
   if (!fields.status().ok()) return fields.status();
   bool is_partial = false;
-  const absl::StatusOr<std::set<std::int64_t>> listed = VisibleLeases(caller, &is_partial);
-  if (!listed.ok()) return listed.status();
-  const std::vector<std::int64_t> ids(listed->begin(), listed->end());
+  STELE_TRY_ASSIGN(const std::set<std::int64_t> listed, VisibleLeases(caller, &is_partial));
+  const std::vector<std::int64_t> ids(listed.begin(), listed.end());
   Json leases = Json::array();
   for (std::size_t i = offset; i < std::min(ids.size(), offset + kLeasesInPage); ++i) {
     const auto lease = caller.client->LeaseTimeToLive(ids[i], /*keys=*/true, caller.options);
@@ -133,19 +133,19 @@ Answer ReadLeases(const client::Caller& caller, Fields& fields) {
 Answer ReadLocks(const client::Caller& caller, Fields& fields) {
   const std::string prefix = fields.Bytes("prefix");
   if (!fields.status().ok()) return fields.status();
-  const absl::StatusOr<status::Queues> queues =
-      status::FindQueues(caller, prefix.empty() ? std::nullopt : std::optional(prefix));
-  if (!queues.ok()) return queues.status();
+  STELE_TRY_ASSIGN(
+      const status::Queues queues,
+      status::FindQueues(caller, prefix.empty() ? std::nullopt : std::optional(prefix)));
   Json places = Json::array();
   std::size_t total = 0;
-  for (const status::Queue& queue : queues->all) {
+  for (const status::Queue& queue : queues.all) {
     for (const mvccpb::KeyValue& kv : queue.keys) {
       if (++total > kQueuePlacesMax) continue;
       places.push_back(status::QueuePlaceJson(caller, queue, kv));
       places.back()["key"] = Encoded(kv.key());
     }
   }
-  return Json{{"places", std::move(places)}, {"total", total}, {"is_partial", !queues->is_whole}};
+  return Json{{"places", std::move(places)}, {"total", total}, {"is_partial", !queues.is_whole}};
 }
 
 }  // namespace stele::console

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/command/result.h"
 #include "src/stele/console/api.h"
 #include "src/stele/console/guard.h"
@@ -31,19 +32,17 @@ class ConsoleCommand {
     if (!address.ok()) {
       return cli::Failure(cli::kExitBadArguments, std::string(address.status().message()));
     }
-    const absl::StatusOr<std::string> token = RandomToken();
-    if (!token.ok()) return token.status();
-    const auto schema = history::LoadSchema(descriptors_);
-    if (!schema.ok()) return schema.status();
-    Api api(session, caller, allows_writes_, *schema, make_calls_(session, caller));
-    return Serve(*address, *token, api, [&](const std::string& url) {
+    STELE_TRY_ASSIGN(const std::string token, RandomToken());
+    STELE_TRY_ASSIGN(const auto schema, history::LoadSchema(descriptors_));
+    Api api(session, caller, allows_writes_, schema, make_calls_(session, caller));
+    return Serve(*address, token, api, [&](const std::string& url) {
       cli::PrintResult(
-          absl::StrCat("Open ", url, "#token=", *token, "\n",
+          absl::StrCat("Open ", url, "#token=", token, "\n",
                        allows_writes_
                            ? "Whoever has this URL can read and change keys as you."
                            : "The console is read-only; --allow-writes lets it change keys.",
                        " Ctrl-C ends it.\n"),
-          {{"url", absl::StrCat(url, "#token=", *token)}, {"allows_writes", allows_writes_}});
+          {{"url", absl::StrCat(url, "#token=", token)}, {"allows_writes", allows_writes_}});
     });
   }
 

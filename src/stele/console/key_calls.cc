@@ -9,6 +9,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
+#include "src/base/status_macros.h"
 #include "src/command/archive_reads.h"
 #include "src/stele/history/paired_secrets.h"
 #include "src/stele/history/point.h"
@@ -28,11 +29,12 @@ absl::StatusOr<stelepb::ListFolderResponse> ListFolderByRanges(const client::Cal
   client::KeyRange rest = client::KeyRange::Prefix(prefix);
   rest.key = std::max(rest.key, page);
   while (listed.entries_size() < kFolderEntries) {
-    const auto read = caller.client->Range(
-        client::GetOf(rest, {.limit = kFolderEntries - listed.entries_size(), .keys_only = true}),
-        caller.options);
-    if (!read.ok()) return read.status();
-    for (const mvccpb::KeyValue& kv : read->kvs()) {
+    STELE_TRY_ASSIGN(
+        const auto read,
+        caller.client->Range(client::GetOf(rest, {.limit = kFolderEntries - listed.entries_size(),
+                                                  .keys_only = true}),
+                             caller.options));
+    for (const mvccpb::KeyValue& kv : read.kvs()) {
       if (kv.key() < rest.key) continue;  // in the folder that was just added
       stelepb::FolderEntry* const entry = listed.add_entries();
       const std::size_t slash = kv.key().find('/', prefix.size());
@@ -42,15 +44,15 @@ absl::StatusOr<stelepb::ListFolderResponse> ListFolderByRanges(const client::Cal
         continue;
       }
       const client::KeyRange folder = client::KeyRange::Prefix(kv.key().substr(0, slash + 1));
-      const auto counted =
-          caller.client->Range(client::GetOf(folder, {.count_only = true}), caller.options);
-      if (!counted.ok()) return counted.status();
+      STELE_TRY_ASSIGN(
+          const auto counted,
+          caller.client->Range(client::GetOf(folder, {.count_only = true}), caller.options));
       entry->mutable_kv()->set_key(folder.key);
       entry->set_is_folder(true);
-      entry->set_count(counted->count());
+      entry->set_count(counted.count());
       rest.key = folder.end;
     }
-    if (!read->more()) return listed;
+    if (!read.more()) return listed;
   }
   listed.set_next_page(rest.key);
   return listed;
@@ -102,10 +104,10 @@ class Search {
 Answer ReadRevision(const client::Caller& caller, Fields& fields) {
   const std::string key = std::max(fields.Bytes("key"), std::string(1, '\0'));
   if (!fields.status().ok()) return fields.status();
-  const auto read = caller.client->Range(
-      client::GetOf(client::KeyRange::One(key), {.count_only = true}), caller.options);
-  if (!read.ok()) return read.status();
-  return Json{{"revision", read->header().revision()}};
+  STELE_TRY_ASSIGN(const auto read, caller.client->Range(client::GetOf(client::KeyRange::One(key),
+                                                                       {.count_only = true}),
+                                                         caller.options));
+  return Json{{"revision", read.header().revision()}};
 }
 
 Answer ReadFolder(const client::Caller& caller, Fields& fields) {
@@ -144,9 +146,8 @@ Answer SearchKeys(const client::Caller& caller, Fields& fields) {
   if (streamed.ok()) return search.Result();
   if (!absl::IsUnimplemented(streamed)) return streamed;
   request.set_limit(request.keys_only() ? 10'000 : 200);
-  const auto read = caller.client->Range(request, caller.options);
-  if (!read.ok()) return read.status();
-  if (search.Take(*read) && read->more()) search.ContinueAt(read->kvs().rbegin()->key() + '\0');
+  STELE_TRY_ASSIGN(const auto read, caller.client->Range(request, caller.options));
+  if (search.Take(read) && read.more()) search.ContinueAt(read.kvs().rbegin()->key() + '\0');
   return search.Result();
 }
 

@@ -7,6 +7,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/command/grants.h"
 #include "src/stele/history/command_parts.h"
 #include "src/stele/history/paired_secrets.h"
@@ -77,15 +78,13 @@ Answer Plans::PreviewRevert(Fields& fields) {
   const absl::StatusOr<absl::TimeZone> zone = BrowserZone(fields);
   if (!fields.status().ok()) return fields.status();
   if (!zone.ok()) return zone.status();
-  const absl::StatusOr<client::Target> target = client::ResolveTarget(caller_, range, to, *zone);
-  if (!target.ok()) return target.status();
-  absl::StatusOr<client::ChangePlan> plan =
-      client::PlanRevert(caller_, range, target->revision, includes_leased);
-  if (!plan.ok()) return plan.status();
-  Json preview = Offer(*std::move(plan), view);
-  preview["target"] = target->revision;
-  preview["asked_ms"] = target->asked_ms;
-  preview["written_ms"] = target->written_ms;
+  STELE_TRY_ASSIGN(const client::Target target, client::ResolveTarget(caller_, range, to, *zone));
+  STELE_TRY_ASSIGN(client::ChangePlan plan,
+                   client::PlanRevert(caller_, range, target.revision, includes_leased));
+  Json preview = Offer(std::move(plan), view);
+  preview["target"] = target.revision;
+  preview["asked_ms"] = target.asked_ms;
+  preview["written_ms"] = target.written_ms;
   return preview;
 }
 
@@ -102,9 +101,8 @@ Answer Plans::PreviewEdit(Fields& fields) {
   if (is_json) {
     client::RangeReader stored(caller_, range, 0);
     const mvccpb::KeyValue* const kv = stored.Peek();
-    const absl::Status valid =
-        kv == nullptr ? stored.status() : values::AfterEditing(kv->value(), &wanted[range.key]);
-    if (!valid.ok()) return valid;
+    STELE_TRY(kv == nullptr ? stored.status()
+                            : values::AfterEditing(kv->value(), &wanted[range.key]));
   }
   absl::StatusOr<client::ChangePlan> plan =
       client::PlanValues(caller_, range, wanted, [deletes](const std::string&) { return deletes; });

@@ -6,6 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/stele/delivery/commands.h"
 #include "src/stele/delivery/environment.h"
@@ -56,15 +57,14 @@ class Execution {
 
  private:
   absl::StatusOr<text::Strings> VariablesOf(const Snapshot& snapshot) {
-    absl::StatusOr<Environment> environment =
-        EnvironmentOf(snapshot.keys, options_.keeps_case, snapshot.layers);
-    if (!environment.ok()) return environment.status();
-    if (std::exchange(left_out_, environment->left_out) != environment->left_out) {
+    STELE_TRY_ASSIGN(Environment environment,
+                     EnvironmentOf(snapshot.keys, options_.keeps_case, snapshot.layers));
+    if (std::exchange(left_out_, environment.left_out) != environment.left_out) {
       for (const std::string& name : left_out_) {
         Log(name + " is not taken from the store, because it decides which code runs");
       }
     }
-    return std::move(environment->variables);
+    return std::move(environment.variables);
   }
 
   void Update(const Snapshot& snapshot) {
@@ -108,7 +108,7 @@ class ExecCommand {
           cli::kExitBadArguments,
           "exec takes --prefix PREFIX -- COMMAND; for a container, use `stele fleet exec`");
     }
-    if (absl::Status valid = feed_.Check(); !valid.ok()) return valid;
+    STELE_TRY(feed_.Check());
     ExecOptions options = options_;
     options.program.command = arguments;
     options.signal = SignalNamed(signal_);
@@ -127,12 +127,11 @@ class ExecCommand {
       options.program.policy.repeats = options.program.policy.ends_leftovers = true;
       options.program.timing.min_healthy = feed_.min_healthy;
     }
-    if (absl::Status valid = options.program.Validate(); !valid.ok()) return valid;
+    STELE_TRY(options.program.Validate());
     const Wakeups wakeups;
     Replica replica(caller, feed_, wakeups);
-    const absl::StatusOr<Snapshot> first = replica.Start();
-    if (!first.ok()) return first.status();
-    return Execution(std::move(options), wakeups).Run(replica, *first);
+    STELE_TRY_ASSIGN(const Snapshot first, replica.Start());
+    return Execution(std::move(options), wakeups).Run(replica, first);
   }
 
  private:

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/nearest.h"
 #include "src/base/text/printable.h"
 #include "src/client/resumption.h"
@@ -46,7 +47,7 @@ void FeedOptions::AddServices(const std::string& of_domain, const std::set<std::
 
 absl::Status FeedOptions::Check() const {
   for (const std::string& each : prefix) {
-    if (absl::Status closed = history::RefuseOpenPrefix(each); !closed.ok()) return closed;
+    STELE_TRY(history::RefuseOpenPrefix(each));
   }
   if (rollout.empty()) return absl::OkStatus();
   if (prefix.empty() || is_once) {
@@ -136,10 +137,9 @@ absl::StatusOr<Snapshot> Feed::Read() {
   if (!keys.ok()) return keys;
   Snapshot snapshot = *std::move(keys);
   if (!options_.rollout.empty()) {
-    auto records = ReadPrefix(caller_, RolloutPrefix(options_.rollout), snapshot.revision,
-                              &snapshot.cluster_id);
-    if (!records.ok()) return records.status();
-    snapshot.rollout = *std::move(records);
+    STELE_TRY_ASSIGN(auto records, ReadPrefix(caller_, RolloutPrefix(options_.rollout),
+                                              snapshot.revision, &snapshot.cluster_id));
+    snapshot.rollout = std::move(records);
   } else if (absl::Status filled = options_.RefuseEmpty(snapshot); !filled.ok()) {
     return filled;
   }
@@ -149,17 +149,16 @@ absl::StatusOr<Snapshot> Feed::Read() {
       Log(text::Quoted(prefix) + " has no keys, so it overrides nothing");
     }
   }
-  if (absl::Status read = ReadServices(snapshot); !read.ok()) return read;
+  STELE_TRY(ReadServices(snapshot));
   return snapshot;
 }
 
 absl::Status Feed::ReadServices(Snapshot& snapshot) {
   stele::Changes records = {.is_snapshot = true};
   for (const std::string& prefix : service_prefixes_) {
-    absl::StatusOr<stele::Changes> part = ReadPrefix(caller_, prefix, snapshot.revision);
-    if (!part.ok()) return part.status();
-    snapshot.revision = part->revision;
-    std::ranges::move(part->entries, std::back_inserter(records.entries));
+    STELE_TRY_ASSIGN(stele::Changes part, ReadPrefix(caller_, prefix, snapshot.revision));
+    snapshot.revision = part.revision;
+    std::ranges::move(part.entries, std::back_inserter(records.entries));
   }
   stele::Catalog catalog(options_.domain);
   text::Strings problems = catalog.Apply(records);

@@ -14,6 +14,7 @@
 #include "src/base/descriptor.h"
 #include "src/base/file_replacement.h"
 #include "src/base/sha256.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/command/system/files.h"
 
@@ -117,10 +118,9 @@ absl::Status OutputFile::SavePrevious() const {
 absl::Status OutputFile::RestorePrevious() const {
   if (IsOwnFile(Hidden(kPreviousSuffix))) {
     const std::string content = stele::ContentOf(Hidden(kPreviousSuffix));
-    const absl::StatusOr<fs::path> staged = Stage(content);
-    if (!staged.ok()) return staged.status();
-    absl::Status installed = Install(*staged, content);
-    unlink(staged->c_str());
+    STELE_TRY_ASSIGN(const fs::path staged, Stage(content));
+    absl::Status installed = Install(staged, content);
+    unlink(staged.c_str());
     if (!installed.ok()) return installed;
   } else if (IsOwnFile(Hidden(kAbsentSuffix)) && unlink(path_.c_str()) != 0 && errno != ENOENT) {
     return WriteFailure(path_, errno);

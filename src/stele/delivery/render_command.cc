@@ -15,6 +15,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/base/text/text_file.h"
 #include "src/client/boot_time.h"
@@ -161,36 +162,33 @@ class RenderCommand {
     if (!program_check_.empty() && options.rollout.empty()) {
       return Usage("--program-check needs --rollout NAME");
     }
-    if (absl::Status valid = timing_.Validate(program_check_); !valid.ok()) return valid;
+    STELE_TRY(timing_.Validate(program_check_));
     options.is_once |= is_dry_run_;
     if (is_dry_run_) options.rollout.clear();
-    if (absl::Status valid = options.Check(); !valid.ok()) return valid;
-    absl::StatusOr<std::vector<Target>> targets = ReadTargets(arguments);
-    if (!targets.ok()) return targets.status();
+    STELE_TRY(options.Check());
+    STELE_TRY_ASSIGN(std::vector<Target> targets, ReadTargets(arguments));
     text::Strings files;
-    for (const Target& target : *targets) {
+    for (const Target& target : targets) {
       files.push_back(target.file.given_path());
       options.AddServices(domain_, target.source.services());
-      if (absl::Status valid = CheckPrefix(target.source); !valid.ok()) return valid;
+      STELE_TRY(CheckPrefix(target.source));
     }
-    Renderer renderer(*std::move(targets), hooks_);
+    Renderer renderer(std::move(targets), hooks_);
     const Wakeups wakeups;
     Replica replica(caller, options, wakeups, files);
-    absl::StatusOr<Snapshot> first = replica.Start();
-    if (!first.ok()) return first.status();
+    STELE_TRY_ASSIGN(Snapshot first, replica.Start());
     if (is_dry_run_) {
-      const absl::StatusOr<text::Strings> contents = renderer.Render(*first);
-      if (!contents.ok()) return contents.status();
+      STELE_TRY_ASSIGN(const text::Strings contents, renderer.Render(first));
       text::Json json = text::Json::array();
       for (std::size_t i = 0; i < files.size(); ++i) {
-        json.push_back({{"file", files[i]}, {"content", (*contents)[i]}});
+        json.push_back({{"file", files[i]}, {"content", contents[i]}});
       }
-      cli::PrintResult(absl::StrJoin(*contents, ""), json);
+      cli::PrintResult(absl::StrJoin(contents, ""), json);
       return absl::OkStatus();
     }
     if (options.is_once) {
-      absl::Status delivered = renderer.Deliver(*first);
-      if (delivered.ok()) cli::PrintResult("", {{"revision", first->revision}, {"files", files}});
+      absl::Status delivered = renderer.Deliver(first);
+      if (delivered.ok()) cli::PrintResult("", {{"revision", first.revision}, {"files", files}});
       return delivered;
     }
     supervisor::CheckTiming timing = timing_;
@@ -202,7 +200,7 @@ class RenderCommand {
     const Reread reread = [&](Snapshot& snapshot) {
       return RereadTemplates(arguments, replica, snapshot);
     };
-    Follow(renderer, replica, reread, program_check_, timing, wakeups, *std::move(first));
+    Follow(renderer, replica, reread, program_check_, timing, wakeups, std::move(first));
     return absl::OkStatus();
   }
 
@@ -237,15 +235,12 @@ class RenderCommand {
     std::vector<Template> templates;
     std::set<std::string> services;
     for (const std::string& argument : arguments) {
-      absl::StatusOr<Template> source = ReadTemplate(argument.substr(0, argument.find(':')));
-      if (!source.ok()) return source.status();
-      if (absl::Status valid = CheckPrefix(*source); !valid.ok()) return valid;
-      services.insert(source->services().begin(), source->services().end());
-      templates.push_back(*std::move(source));
+      STELE_TRY_ASSIGN(Template source, ReadTemplate(argument.substr(0, argument.find(':'))));
+      STELE_TRY(CheckPrefix(source));
+      services.insert(source.services().begin(), source.services().end());
+      templates.push_back(std::move(source));
     }
-    if (absl::Status added = replica.AddServices(domain_, services, snapshot); !added.ok()) {
-      return added;
-    }
+    STELE_TRY(replica.AddServices(domain_, services, snapshot));
     return templates;
   }
 

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "src/base/sha256.h"
+#include "src/base/status_macros.h"
 #include "src/command/system/program.h"
 #include "src/stele/supervisor/notice.h"
 
@@ -46,9 +47,8 @@ absl::StatusOr<text::Strings> Renderer::Render(const Snapshot& snapshot) const {
   const std::string config_id = ConfigIdOf(snapshot);
   text::Strings contents;
   for (const Target& target : targets_) {
-    absl::StatusOr<std::string> content = target.source.Render(snapshot, config_id);
-    if (!content.ok()) return content.status();
-    contents.push_back(*std::move(content));
+    STELE_TRY_ASSIGN(std::string content, target.source.Render(snapshot, config_id));
+    contents.push_back(std::move(content));
   }
   return contents;
 }
@@ -66,16 +66,14 @@ bool Renderer::HasMoved() const {
 
 absl::Status Renderer::Deliver(const Snapshot& snapshot) {
   for (Target& target : targets_) {
-    absl::StatusOr<OutputFile> file = target.file.Resolve();
-    if (!file.ok()) return file.status();
-    target.file = *std::move(file);
+    STELE_TRY_ASSIGN(OutputFile file, target.file.Resolve());
+    target.file = std::move(file);
   }
   // A crash may have left files in place that were never checked.
-  if (absl::Status restored = RestorePrevious(); !restored.ok()) return restored;
+  STELE_TRY(RestorePrevious());
   const absl::StatusOr<text::Strings> contents = Render(snapshot);
-  const absl::Status written =
-      contents.ok() ? Write(*contents, snapshot.revision) : contents.status();
-  return written.ok() ? Reload() : written;
+  STELE_TRY(contents.ok() ? Write(*contents, snapshot.revision) : contents.status());
+  return Reload();
 }
 
 // The command is the user's own text. File names are its arguments, and values are not in it.
@@ -108,10 +106,9 @@ absl::Status Renderer::Write(const text::Strings& contents, std::int64_t revisio
     for (const std::string& path : staged) std::filesystem::remove(path, ignored);
   };
   for (std::size_t i = 0; i < targets_.size(); ++i) {
-    const absl::StatusOr<std::filesystem::path> path =
-        targets_[i].file.Stage(contents[i], checks_staged);
-    if (!path.ok()) return path.status();
-    staged.push_back(path->string());
+    STELE_TRY_ASSIGN(const std::filesystem::path path,
+                     targets_[i].file.Stage(contents[i], checks_staged));
+    staged.push_back(path.string());
   }
   absl::Status status = checks_staged ? RunHook("--check", hooks_.check, staged) : absl::OkStatus();
   if (status.ok() && !checks_in_place) status = MarkReloadDue();
@@ -124,8 +121,8 @@ absl::Status Renderer::Write(const text::Strings& contents, std::int64_t revisio
     if (status.ok()) status = MarkReloadDue();
   }
   if (!status.ok()) {
-    const absl::Status restored = RestorePrevious();
-    return restored.ok() ? status : restored;
+    STELE_TRY(RestorePrevious());
+    return status;
   }
   for (const std::size_t i : changed) {
     targets_[i].file.DropPrevious();

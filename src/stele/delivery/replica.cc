@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "src/base/status_macros.h"
 #include "src/client/boot_time.h"
 #include "src/command/grants.h"
 #include "src/stele/delivery/presence.h"
@@ -95,7 +96,7 @@ absl::StatusOr<Snapshot> Replica::Start() {
   absl::StatusOr<Snapshot> first = feed_->Start();
   if (!first.ok() || options_.rollout.empty()) return first;
   first_revision_ = first->revision;
-  if (absl::Status taken = Take(*std::move(first)); !taken.ok()) return taken;
+  STELE_TRY(Take(*std::move(first)));
   Decide({});
   record_.Want(true);
   while (record_.facts().state == supervisor::ClaimState::kPending) {
@@ -132,23 +133,21 @@ absl::Status Replica::AddServices(const std::string& domain, const std::set<std:
     return absl::OkStatus();
   }
   auto feed = std::make_unique<Feed>(feed_->caller(), wider, wakeups_);
-  const absl::StatusOr<Snapshot> first = feed->Start(/*waits=*/false);
-  if (!first.ok()) return first.status();
+  STELE_TRY_ASSIGN(const Snapshot first, feed->Start(/*waits=*/false));
   feed_ = std::move(feed);
   options_ = std::move(wider);
-  snapshot.services = newest_.services = first->services;
+  snapshot.services = newest_.services = first.services;
   return absl::OkStatus();
 }
 
 absl::Status Replica::Take(Snapshot snapshot) {
   newest_ = std::move(snapshot);
-  absl::StatusOr<RolloutView> view = DecodeRollout(options_.rollout, newest_.rollout);
-  if (!view.ok()) return view.status();
-  view->cluster_id = newest_.cluster_id;
-  const Configuration good = view->GoodOf(group_);
+  STELE_TRY_ASSIGN(RolloutView view, DecodeRollout(options_.rollout, newest_.rollout));
+  view.cluster_id = newest_.cluster_id;
+  const Configuration good = view.GoodOf(group_);
   absl::Status unusable = options_.RefuseEmpty(newest_);
   unusable.Update(CheckCopySize(newest_.keys));
-  const bool is_foreign = view->IsForeign(good) && good.digest != running_.digest;
+  const bool is_foreign = view.IsForeign(good) && good.digest != running_.digest;
   if (!unusable.ok() && (good.digest.empty() || is_foreign)) return unusable;
   if (std::exchange(unusable_, unusable) != unusable && !unusable.ok()) {
     Log(absl::StrCat("keeping the last good configuration: ", unusable.message()));
@@ -158,7 +157,7 @@ absl::Status Replica::Take(Snapshot snapshot) {
   if (const Configuration& next = unusable.ok() ? latest : good; next.digest != latest_.digest) {
     latest_ = next;
   }
-  view_ = *std::move(view);
+  view_ = std::move(view);
   next_write_at_ = absl::ZeroDuration();
   return absl::OkStatus();
 }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/client/resumption.h"
 #include "src/command/listing.h"
@@ -135,16 +136,15 @@ class RolloutStatusCommand {
   static absl::Status Print(const cli::Session& session, const client::Caller& caller,
                             const std::string& name) {
     bool is_whole = true;
-    const auto reports =
-        name.empty() ? SurveyVisibleRollouts(caller, &is_whole) : SurveyRollouts(caller, name, "");
-    if (!reports.ok()) return reports.status();
+    STELE_TRY_ASSIGN(const auto reports, name.empty() ? SurveyVisibleRollouts(caller, &is_whole)
+                                                      : SurveyRollouts(caller, name, ""));
     if (!is_whole) std::cerr << cli::kOnlyReadableNote;
-    if (reports->empty() && !name.empty()) {
+    if (reports.empty() && !name.empty()) {
       return absl::NotFoundError("no replica runs with --rollout " + text::Printable(name));
     }
     std::vector<text::Strings> rows = {{"ROLLOUT", "REPLICA", "REVISION", "HEALTH", "REASON"}};
     text::Json json = text::Json::array();
-    for (const GroupReport& report : *reports) {
+    for (const GroupReport& report : reports) {
       text::Json replicas = text::Json::array();
       for (const auto& [id, replica] : report.replicas) {
         const bool is_lost = std::ranges::count(report.lost, id) > 0;
@@ -178,7 +178,7 @@ absl::Status DeniedChange(const std::string& name, const absl::Status& status) {
 absl::StatusOr<RolloutView> ReadNamedRollout(const client::Caller& caller,
                                              const cli::Arguments& arguments) {
   if (arguments.size() != 1) return cli::Failure(cli::kExitBadArguments, "name one rollout");
-  if (absl::Status valid = ValidateRolloutName(arguments[0]); !valid.ok()) return valid;
+  STELE_TRY(ValidateRolloutName(arguments[0]));
   const auto records = ReadPrefix(caller, RolloutPrefix(arguments[0]), 0);
   return records.ok() ? DecodeRollout(arguments[0], *records)
                       : DeniedChange(arguments[0], records.status());
@@ -190,11 +190,10 @@ class RolloutForgetCommand {
 
   static absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
                           const cli::Arguments& arguments) {
-    const absl::StatusOr<RolloutView> view = ReadNamedRollout(caller, arguments);
-    if (!view.ok()) return view.status();
+    STELE_TRY_ASSIGN(const RolloutView view, ReadNamedRollout(caller, arguments));
     text::Json forgotten = text::Json::array();
-    for (const auto& [id, replica] : view->roster) {
-      if (view->replicas.contains(id)) continue;
+    for (const auto& [id, replica] : view.roster) {
+      if (view.replicas.contains(id)) continue;
       const auto request = client::DeleteOf(client::KeyRange::One(RosterKey(arguments[0], id)));
       const auto deleted = caller.client->DeleteRange(request, caller.options);
       if (!deleted.ok()) return DeniedChange(arguments[0], deleted.status());
@@ -213,13 +212,12 @@ class RolloutRetryCommand {
 
   static absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
                           const cli::Arguments& arguments) {
-    const absl::StatusOr<RolloutView> view = ReadNamedRollout(caller, arguments);
-    if (!view.ok()) return view.status();
+    STELE_TRY_ASSIGN(const RolloutView view, ReadNamedRollout(caller, arguments));
     const std::string& name = arguments[0];
-    if (view->state.rejections.empty()) {
+    if (view.state.rejections.empty()) {
       return absl::NotFoundError("no change is rejected in the rollout " + name);
     }
-    const absl::Status written = WriteRollout(caller, name, *view, {.turn = view->state.turn});
+    const absl::Status written = WriteRollout(caller, name, view, {.turn = view.state.turn});
     if (!written.ok()) return DeniedChange(name, written);
     cli::PrintResult("The replicas try the newest configuration again.\n", {{"name", name}});
     return absl::OkStatus();

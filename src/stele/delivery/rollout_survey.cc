@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/command/own_grants.h"
 #include "src/stele/delivery/rollout_store.h"
@@ -83,11 +84,10 @@ absl::StatusOr<std::vector<GroupReport>> SurveyRollouts(const client::Caller& ca
   }
   std::vector<GroupReport> reports;
   for (const std::string& name : NamesIn(*records)) {
-    const absl::StatusOr<RolloutView> view = DecodeRollout(name, *records);
-    if (!view.ok()) return view.status();
+    STELE_TRY_ASSIGN(const RolloutView view, DecodeRollout(name, *records));
     std::map<std::string, std::map<std::string, ReplicaRecord>> groups;
-    std::map<std::string, ReplicaRecord> known = view->replicas;
-    known.insert(view->roster.begin(), view->roster.end());
+    std::map<std::string, ReplicaRecord> known = view.replicas;
+    known.insert(view.roster.begin(), view.roster.end());
     for (const auto& [id, replica] : known) {
       if (Overlaps(replica.prefixes, prefix)) groups[replica.group][id] = replica;
     }
@@ -98,10 +98,10 @@ absl::StatusOr<std::vector<GroupReport>> SurveyRollouts(const client::Caller& ca
         std::ranges::transform(prefixes, std::back_inserter(needed), cli::KeyGrant::Read);
         return cli::WithMissingGrants(keys.status(), caller, needed);
       }
-      const Configuration good = view->GoodOf(group);
+      const Configuration good = view.GoodOf(group);
       const Configuration latest = ConfigurationOf(*keys, good);
-      reports.push_back({name, group, replicas, latest, good, ResultOf(*view, group, latest.digest),
-                         view->LostOf(group)});
+      reports.push_back({name, group, replicas, latest, good, ResultOf(view, group, latest.digest),
+                         view.LostOf(group)});
     }
   }
   return reports;
@@ -112,10 +112,9 @@ absl::StatusOr<std::vector<GroupReport>> SurveyVisibleRollouts(const client::Cal
   auto all = SurveyRollouts(caller, "", "");
   *is_whole = !absl::IsPermissionDenied(all.status());
   if (*is_whole) return all;
-  const absl::StatusOr<std::set<std::string>> names = ReadableRollouts(caller);
-  if (!names.ok()) return names.status();
+  STELE_TRY_ASSIGN(const std::set<std::string> names, ReadableRollouts(caller));
   std::vector<GroupReport> reports;
-  for (const std::string& name : *names) {
+  for (const std::string& name : names) {
     auto own = SurveyRollouts(caller, name, "");
     if (absl::IsPermissionDenied(own.status())) continue;
     if (!own.ok()) return own.status();

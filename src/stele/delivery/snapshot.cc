@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/client/resumption.h"
 #include "src/command/grants.h"
@@ -61,17 +62,15 @@ absl::StatusOr<Snapshot> ReadKeys(const client::Caller& caller, const text::Stri
                                   std::int64_t revision) {
   Snapshot snapshot = {.revision = revision};
   for (const std::string& prefix : prefixes) {
-    absl::StatusOr<stele::Changes> keys = ReadPrefix(caller, prefix, snapshot.revision);
-    if (!keys.ok()) return keys.status();
-    snapshot.revision = keys->revision;
+    STELE_TRY_ASSIGN(stele::Changes keys, ReadPrefix(caller, prefix, snapshot.revision));
+    snapshot.revision = keys.revision;
     text::StringMap layer;
     bool is_empty = true;
-    for (stele::Entry& entry : keys->entries) {
+    for (stele::Entry& entry : keys.entries) {
       if (entry.key.starts_with(kRolloutsRoot)) continue;
       std::optional<std::string> queue = status::QueueNameOf(entry.key, entry.lease);
-      const absl::StatusOr<bool> is_place = queue ? IsPlaceInQueue(caller, entry) : false;
-      if (!is_place.ok()) return is_place.status();
-      if (!*is_place) queue.reset();
+      STELE_TRY_ASSIGN(const bool is_place, queue ? IsPlaceInQueue(caller, entry) : false);
+      if (!is_place) queue.reset();
       (queue ? snapshot.queue_keys : layer)[entry.key.substr(prefix.size())] =
           entry.value.value_or("");
       if (!queue) snapshot.last_put = std::max(snapshot.last_put, entry.mod_revision);

@@ -11,6 +11,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/stele/delivery/expressions.h"
 #include "src/stele/delivery/name_order.h"
@@ -397,9 +398,8 @@ class Rendering {
 }  // namespace
 
 absl::StatusOr<Template> Template::Parse(const std::string& text, const std::string& file) {
-  absl::StatusOr<std::vector<Piece>> pieces = ParsePieces(text, file);
-  if (!pieces.ok()) return pieces.status();
-  Template parsed(*std::move(pieces), file);
+  STELE_TRY_ASSIGN(std::vector<Piece> pieces, ParsePieces(text, file));
+  Template parsed(std::move(pieces), file);
   parsed.text_ = text;
   Expressions expressions(nullptr);
   for (const Piece& tag : parsed.pieces_) {

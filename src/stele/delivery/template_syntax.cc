@@ -7,6 +7,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 
 namespace stele::delivery {
@@ -61,7 +62,7 @@ struct Flattening {
                              absl::StrCat("Unclosed section ", text::Quoted(child.tag.name),
                                           "; a section ends with the same words as it begins"));
       }
-      if (absl::Status added = Add(child); !added.ok()) return added;
+      STELE_TRY(Add(child));
       pieces[index].end = pieces.size();
       pieces.push_back({Piece::Kind::kSilent});
     }
@@ -128,7 +129,7 @@ absl::StatusOr<std::vector<Piece>> ParsePieces(const std::string& text, const st
     return TemplateError(file, flat.LineAt(has_position ? position : 0),
                          text::Printable(error.substr(0, at)));
   }
-  if (absl::Status added = flat.Add(root); !added.ok()) return added;
+  STELE_TRY(flat.Add(root));
   EmptyStandaloneLines(flat.pieces);
   return std::move(flat.pieces);
 }

@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/command/command.h"
 #include "src/command/exit_status.h"
 
@@ -23,11 +24,10 @@ absl::Status RunDowngrade(const std::string& word, DowngradeRequest::DowngradeAc
     request.set_version(arguments[0]);
   }
   for (const Format format : {Format::kFields, Format::kTable}) {
-    if (absl::Status refused = session.Refuse(format); !refused.ok()) return refused;
+    STELE_TRY(session.Refuse(format));
   }
-  const auto client = session.client();
-  if (!client.ok()) return client.status();
-  const auto response = (*client)->Downgrade(request, session.call_options());
+  STELE_TRY_ASSIGN(const auto client, session.client());
+  const auto response = client->Downgrade(request, session.call_options());
   if (absl::IsUnimplemented(response.status())) {
     return Failure(kExitError,
                    "this cluster does not support downgrades; to return to an older release, "

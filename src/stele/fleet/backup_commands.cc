@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/time_text.h"
 #include "src/command/listing.h"
 #include "src/command/result.h"
@@ -70,9 +71,8 @@ absl::StatusOr<std::string> HostWithBackups(const FleetState& state, const std::
 // Those of the volumes and projects in `words`, or all. Without drafts.
 absl::StatusOr<Snapshots> LoadSnapshots(cli::Session& session, const FleetState& state,
                                         const std::string& given_host, const Strings& words) {
-  const absl::StatusOr<std::string> host = HostWithBackups(state, given_host);
-  if (!host.ok()) return host.status();
-  const auto listed = TransferTickets(session, state).Ask(*host, {Transfer::Action::kListBackups});
+  STELE_TRY_ASSIGN(const std::string host, HostWithBackups(state, given_host));
+  const auto listed = TransferTickets(session, state).Ask(host, {Transfer::Action::kListBackups});
   absl::StatusOr<Snapshots> all = listed.ok() ? DecodeSnapshots(*listed) : listed.status();
   if (!all.ok()) return all;
   std::erase_if(*all, [&words](const Snapshot& each) {
@@ -135,7 +135,7 @@ absl::StatusOr<Snapshots> LatestOfEach(const std::map<std::string, Snapshots>& b
       if (each.number == latest->number && each.kind == preferred) chosen.back() = each;
     }
   }
-  if (absl::Status unmixed = CheckUnmixed(by_volume); !unmixed.ok()) return unmixed;
+  STELE_TRY(CheckUnmixed(by_volume));
   return chosen;
 }
 
@@ -288,14 +288,13 @@ absl::Status RunRestore(const RestoreFlags& flags, cli::Session& session, const 
   if (!flags.into.empty() && !ValidateJobName(flags.into).ok()) {
     return BadArguments("--into: give the name of a project, in lower case");
   }
-  const absl::StatusOr<Snapshots> chosen =
-      ChooseSnapshots(flags, session, state, words, KindToRestore(flags, words));
-  if (!chosen.ok()) return chosen.status();
+  STELE_TRY_ASSIGN(const Snapshots chosen,
+                   ChooseSnapshots(flags, session, state, words, KindToRestore(flags, words)));
   std::map<std::string, std::pair<Transfer, std::vector<Volume>>> by_host;
   std::vector<Volume> all;
   std::string report;
   Json list = Json::array();
-  for (const Snapshot& snapshot : *chosen) {
+  for (const Snapshot& snapshot : chosen) {
     if (snapshot.kind == Snapshot::Kind::kDump) {
       return CommandError(absl::StrCat(
           "backup ", snapshot.number, " is a dump; feed the output of `stele fleet volumes dump ",
@@ -305,26 +304,25 @@ absl::Status RunRestore(const RestoreFlags& flags, cli::Session& session, const 
           "the volume and add --backup ",
           snapshot.number));
     }
-    absl::StatusOr<Volume> copy = flags.into.empty()
+    STELE_TRY_ASSIGN(Volume copy, flags.into.empty()
                                       ? RestoredCopy(state, snapshot.label, flags.host)
-                                      : CopyForProject(state, snapshot.label, flags);
-    if (!copy.ok()) return copy.status();
+                                      : CopyForProject(state, snapshot.label, flags));
     if (flags.into.empty()) {
-      copy->backup_at = absl::FromUnixSeconds(absl::ToUnixSeconds(snapshot.time));
+      copy.backup_at = absl::FromUnixSeconds(absl::ToUnixSeconds(snapshot.time));
     }
-    if (std::ranges::count(*chosen, snapshot.number, &Snapshot::number) < snapshot.parts) {
+    if (std::ranges::count(chosen, snapshot.number, &Snapshot::number) < snapshot.parts) {
       cli::Warn(absl::StrCat("backup ", snapshot.number,
                              " also has other volumes of the job, which may then not fit ",
-                             copy->name, "; give the project to restore them too"));
+                             copy.name, "; give the project to restore them too"));
     }
-    auto& [transfer, copies] = by_host[copy->host];
+    auto& [transfer, copies] = by_host[copy.host];
     transfer.action = Transfer::Action::kRestore;
-    transfer.volumes.push_back(copy->name);
+    transfer.volumes.push_back(copy.name);
     transfer.snapshots.push_back(snapshot.id);
-    copies.push_back(all.emplace_back(*copy));
-    absl::StrAppend(&report, copy->name, " on ", copy->host, " is restored from backup ",
+    copies.push_back(all.emplace_back(copy));
+    absl::StrAppend(&report, copy.name, " on ", copy.host, " is restored from backup ",
                     snapshot.number, " of ", cli::OutputTime(snapshot.time), "\n");
-    list.emplace_back(CopyJson(*copy, "restored"))
+    list.emplace_back(CopyJson(copy, "restored"))
         .update({{"backup", snapshot.number}, {"time", ToJson(snapshot.time)}});
   }
   WarnOfVolumesNotRestored(state, flags.into.empty() ? words : Strings(), all);
@@ -345,28 +343,26 @@ absl::Status RunRestore(const RestoreFlags& flags, cli::Session& session, const 
 absl::Status RunDump(const BackupChoice& flags, cli::Session& session, const FleetState& state,
                      const Strings& words) {
   if (words.size() != 1) return BadArguments("give one volume: dump shop/data > shop.sql");
-  const absl::StatusOr<Snapshots> chosen =
-      ChooseSnapshots(flags, session, state, words, Snapshot::Kind::kDump);
-  if (!chosen.ok()) return chosen.status();
-  const Snapshot& snapshot = chosen->front();
-  if (chosen->size() > 1 || snapshot.kind != Snapshot::Kind::kDump) {
+  STELE_TRY_ASSIGN(const Snapshots chosen,
+                   ChooseSnapshots(flags, session, state, words, Snapshot::Kind::kDump));
+  const Snapshot& snapshot = chosen.front();
+  if (chosen.size() > 1 || snapshot.kind != Snapshot::Kind::kDump) {
     return CommandError("that is not one dump; see `stele fleet volumes backups`");
   }
   const std::string host = *HostWithBackups(state, flags.host);
   TransferTickets tickets(session, state);
-  const absl::Status issued = tickets.Issue(host, {.action = Transfer::Action::kDump,
-                                                   .volumes = {snapshot.label.name},
-                                                   .snapshots = {snapshot.id}});
-  return issued.ok() ? tickets.Run(host, WriteToStdout) : issued;
+  STELE_TRY(tickets.Issue(host, {.action = Transfer::Action::kDump,
+                                 .volumes = {snapshot.label.name},
+                                 .snapshots = {snapshot.id}}));
+  return tickets.Run(host, WriteToStdout);
 }
 
 absl::Status RunBackups(const BackupHostFlag& flags, cli::Session& session, const FleetState& state,
                         const Strings& words) {
-  const absl::StatusOr<Snapshots> all = LoadSnapshots(session, state, flags.host, words);
-  if (!all.ok()) return all.status();
+  STELE_TRY_ASSIGN(const Snapshots all, LoadSnapshots(session, state, flags.host, words));
   std::vector<Strings> rows = {{"BACKUP", "TIME", "VOLUME", "HOST", "KIND", "HISTORY"}};
   Json list = Json::array();
-  for (const Snapshot& each : *all) {
+  for (const Snapshot& each : all) {
     const Volume& label = each.label;
     rows.push_back({absl::StrCat(each.number), cli::OutputTime(each.time), VolumeIdentity(label),
                     label.host, NameOf(each.kind), label.origin});
@@ -384,29 +380,28 @@ absl::Status RunBackups(const BackupHostFlag& flags, cli::Session& session, cons
 absl::Status RunBackup(const BackupHostFlag& flags, cli::Session& session, const FleetState& state,
                        const Strings& words) {
   if (words.size() != 1) return BadArguments("give one volume: backup shop/data");
-  const absl::StatusOr<Volume> copy = OneCopyCalled(state, words[0], flags.host, "--host");
-  if (!copy.ok()) return copy.status();
-  if (!IsActive(*copy)) return CommandError(copy->name + " is released; export it instead");
-  Strings names = {copy->name};
+  STELE_TRY_ASSIGN(const Volume copy, OneCopyCalled(state, words[0], flags.host, "--host"));
+  if (!IsActive(copy)) return CommandError(copy.name + " is released; export it instead");
+  Strings names = {copy.name};
   for (const auto& [name, stored] : state.volumes) {
-    if (copy->backup && stored.volume.backup_job == copy->backup_job && name.second == copy->host &&
-        name.first != copy->name) {
+    if (copy.backup && stored.volume.backup_job == copy.backup_job && name.second == copy.host &&
+        name.first != copy.name) {
       names.push_back(name.first);
     }
   }
-  for (const Volume& inner : InnerVolumesOf(state, *copy)) {
+  for (const Volume& inner : InnerVolumesOf(state, copy)) {
     if (!IsAmong(inner.name, names)) names.push_back(inner.name);
   }
-  const auto number =
-      TransferTickets(session, state).Ask(copy->host, {Transfer::Action::kBackUp, names});
-  if (!number.ok()) return number.status();
+  STELE_TRY_ASSIGN(
+      const auto number,
+      TransferTickets(session, state).Ask(copy.host, {Transfer::Action::kBackUp, names}));
   int64_t parsed = 0;
   cli::PrintResult(
-      Printable(absl::StrCat("backup ", *number, " has ", absl::StrJoin(names, ", "))) + "\n",
-      {{"backup", absl::SimpleAtoi(*number, &parsed) ? Json(parsed) : Json()},
-       {"host", copy->host},
+      Printable(absl::StrCat("backup ", number, " has ", absl::StrJoin(names, ", "))) + "\n",
+      {{"backup", absl::SimpleAtoi(number, &parsed) ? Json(parsed) : Json()},
+       {"host", copy.host},
        {"volumes", names}});
-  return AwaitCopies(session, {*copy});
+  return AwaitCopies(session, {copy});
 }
 
 }  // namespace

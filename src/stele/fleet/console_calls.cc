@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/client/boot_time.h"
 #include "src/command/discovery/service.h"
 #include "src/command/discovery/service_record.h"
@@ -32,7 +33,7 @@ Answer ReadFleet(const client::Caller& caller, Fields& fields) {
   std::string domain = fields.Text("domain");
   if (!fields.status().ok()) return fields.status();
   if (domain.empty()) domain = stele::kDefaultDomain;
-  if (absl::Status valid = stele::ValidateDnsName(domain); !valid.ok()) return valid;
+  STELE_TRY(stele::ValidateDnsName(domain));
   const auto readable = fleet::ReadReadableFleet(caller, fleet::kRoot);
   if (!readable.ok()) return WithAdviceToRead(readable.status());
   Answer services = service::HealthJson(caller, domain);
@@ -104,9 +105,8 @@ Answer FleetLogs::Read(Fields& fields) {
   Json answer = {{"jobs", Json::array()}, {"logs", Json::array()}, {"instances", 0}};
   for (const auto& [name, stored] : state.jobs) answer["jobs"].push_back(name);
   if (!state.jobs.contains(job)) return answer;
-  const auto ticket = TicketFor(job);
-  if (!ticket.ok()) return ticket.status();
-  answer.update(fleet::LogsJson(session_, (*ticket)->secret, state, job));
+  STELE_TRY_ASSIGN(const auto ticket, TicketFor(job));
+  answer.update(fleet::LogsJson(session_, ticket->secret, state, job));
   return answer;
 }
 

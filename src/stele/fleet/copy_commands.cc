@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "src/base/status_macros.h"
 #include "src/command/result.h"
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/text.h"
@@ -60,8 +61,7 @@ absl::StatusOr<Strings> AddCompanions(const FleetState& state, std::vector<Volum
 
 absl::Status MoveCopies(cli::Session& session, const FleetState& state, std::vector<Volume>& copies,
                         const std::string& to) {
-  const absl::StatusOr<Strings> jobs = AddCompanions(state, copies);
-  if (!jobs.ok()) return jobs.status();
+  STELE_TRY_ASSIGN(const Strings jobs, AddCompanions(state, copies));
   const std::string from = copies[0].host;
   Transfer sending = {Transfer::Action::kSend};
   for (Volume& copy : copies) {
@@ -74,14 +74,11 @@ absl::Status MoveCopies(cli::Session& session, const FleetState& state, std::vec
     }
   }
   TransferTickets tickets(session, state);
-  absl::Status status = CheckPlacement(state, copies);
-  if (status.ok()) status = tickets.Issue(from, sending);
-  if (status.ok()) {
-    status = tickets.Issue(to, {Transfer::Action::kReceive, sending.volumes, from, *jobs});
-  }
-  if (!status.ok()) return status;
+  STELE_TRY(CheckPlacement(state, copies));
+  STELE_TRY(tickets.Issue(from, sending));
+  STELE_TRY(tickets.Issue(to, {Transfer::Action::kReceive, sending.volumes, from, jobs}));
   sending.holds = true;
-  status = tickets.Run(to, nullptr, [&] { return tickets.Issue(from, sending); });
+  absl::Status status = tickets.Run(to, nullptr, [&] { return tickets.Issue(from, sending); });
   if (!status.ok()) {
     return CommandError(absl::StrCat(status.message(), ". The data stays on ", from));
   }
@@ -93,24 +90,21 @@ absl::Status RunMove(const MoveFlags& flags, cli::Session& session, const FleetS
   if (arguments.size() != 1 || flags.to.empty()) {
     return BadArguments("give one volume and a host: move shop/data --to host2");
   }
-  const absl::StatusOr<Volume> copy = OneCopyCalled(state, arguments[0], flags.from, "--from");
-  if (!copy.ok()) return copy.status();
-  if (!IsActive(*copy)) {
-    return CommandError(absl::StrCat(copy->name, " on ", copy->host, " is released; `",
-                                     UseCommand(*copy), "` returns to it"));
+  STELE_TRY_ASSIGN(const Volume copy, OneCopyCalled(state, arguments[0], flags.from, "--from"));
+  if (!IsActive(copy)) {
+    return CommandError(absl::StrCat(copy.name, " on ", copy.host, " is released; `",
+                                     UseCommand(copy), "` returns to it"));
   }
-  std::vector<Volume> copies = {*copy};
-  const bool moves = copy->host != flags.to;
-  absl::Status moved = moves ? MoveCopies(session, state, copies, flags.to) : absl::OkStatus();
-  if (!moved.ok()) return moved;
+  std::vector<Volume> copies = {copy};
+  const bool moves = copy.host != flags.to;
+  STELE_TRY(moves ? MoveCopies(session, state, copies, flags.to) : absl::OkStatus());
   std::string report;
   Json list = Json::array();
   for (const Volume& each : copies) {
-    report +=
-        Printable(absl::StrCat(each.name, " is on ", flags.to,
-                               moves ? "; the old copy stays on " + copy->host : " already")) +
-        "\n";
-    list.emplace_back(CopyJson(each, moves ? "moved" : "unchanged"))["from_host"] = copy->host;
+    report += Printable(absl::StrCat(each.name, " is on ", flags.to,
+                                     moves ? "; the old copy stays on " + copy.host : " already")) +
+              "\n";
+    list.emplace_back(CopyJson(each, moves ? "moved" : "unchanged"))["from_host"] = copy.host;
   }
   cli::PrintResult(report, {{"volumes", list}});
   return AwaitCopies(session, copies);
@@ -131,15 +125,14 @@ absl::Status RunExport(const ExportFlags& flags, cli::Session& session, const Fl
   if (arguments.size() != 1 || isatty(STDOUT_FILENO) == 1) {
     return BadArguments("give one volume, and redirect the output: export shop/data > data.tar");
   }
-  const absl::StatusOr<Volume> copy = OneCopyCalled(state, arguments[0], flags.host, "--host");
-  if (!copy.ok()) return copy.status();
-  if (copy->pending) return CommandError(copy->name + " is getting new data; try again");
-  WarnOfInnerVolumes(state, *copy, "the export");
+  STELE_TRY_ASSIGN(const Volume copy, OneCopyCalled(state, arguments[0], flags.host, "--host"));
+  if (copy.pending) return CommandError(copy.name + " is getting new data; try again");
+  WarnOfInnerVolumes(state, copy, "the export");
   TransferTickets tickets(session, state);
-  const absl::Status issued = tickets.Issue(
-      copy->host,
-      {.action = Transfer::Action::kExport, .volumes = {copy->name}, .live = flags.is_live});
-  return issued.ok() ? tickets.Run(copy->host, WriteToStdout) : issued;
+  STELE_TRY(tickets.Issue(
+      copy.host,
+      {.action = Transfer::Action::kExport, .volumes = {copy.name}, .live = flags.is_live}));
+  return tickets.Run(copy.host, WriteToStdout);
 }
 
 struct ImportFlags {
@@ -180,22 +173,20 @@ absl::Status RunImport(const ImportFlags& flags, cli::Session& session, const Fl
   }
   const std::string& word = arguments[0];
   const size_t known = CopiesCalled(state, word, "").size();
-  absl::StatusOr<Volume> copy =
-      known == 0 ? NewVolumeCalled(state, word, flags.host)
-                 : OneCopyCalled(state, word, known > 1 ? flags.host : "", "--host");
-  if (!copy.ok()) return copy.status();
-  WarnOfInnerVolumes(state, *copy, "the import");
-  if (!flags.host.empty()) copy->host = flags.host;
+  STELE_TRY_ASSIGN(Volume copy,
+                   known == 0 ? NewVolumeCalled(state, word, flags.host)
+                              : OneCopyCalled(state, word, known > 1 ? flags.host : "", "--host"));
+  WarnOfInnerVolumes(state, copy, "the import");
+  if (!flags.host.empty()) copy.host = flags.host;
   std::error_code ignored;
   const bool is_own_file =
-      IsStandIn(copy->name) && std::filesystem::equivalent(path, copy->source, ignored);
+      IsStandIn(copy.name) && std::filesystem::equivalent(path, copy.source, ignored);
   const bool is_archive = !is_own_file && !std::filesystem::is_directory(path, ignored);
-  absl::Status status = CheckReplacement(state, {*copy}, flags.is_confirmed);
-  if (status.ok()) status = ImportVolume(session, state, *copy, path, is_archive);
-  if (!status.ok()) return status;
-  cli::PrintResult(Printable(absl::StrCat(copy->name, " on ", copy->host, " is imported")) + "\n",
-                   {{"volumes", Json::array({CopyJson(*copy, "imported")})}});
-  return AwaitCopies(session, {*copy});
+  STELE_TRY(CheckReplacement(state, {copy}, flags.is_confirmed));
+  STELE_TRY(ImportVolume(session, state, copy, path, is_archive));
+  cli::PrintResult(Printable(absl::StrCat(copy.name, " on ", copy.host, " is imported")) + "\n",
+                   {{"volumes", Json::array({CopyJson(copy, "imported")})}});
+  return AwaitCopies(session, {copy});
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/client/boot_time.h"
 #include "src/command/exit_status.h"
 #include "src/command/records/client_calls.h"
@@ -72,17 +73,16 @@ std::vector<DomainState> ListedDomains(const ReadableFleet& fleet, absl::Time no
 
 absl::Status RunDomains(cli::Session& session, const Strings& arguments) {
   if (!arguments.empty()) return BadArguments("domains takes no argument");
-  const absl::StatusOr<ReadableFleet> fleet = LoadReadableFleet(session, kNetworkJobsPrefix);
-  if (!fleet.ok()) return fleet.status();
+  STELE_TRY_ASSIGN(const ReadableFleet fleet, LoadReadableFleet(session, kNetworkJobsPrefix));
   std::vector<Strings> rows = {{"DOMAIN", "JOB", "STATE", "EXPIRES", "HOSTS", "MESSAGE"}};
-  for (const DomainState& domain : ListedDomains(*fleet, absl::Now())) {
+  for (const DomainState& domain : ListedDomains(fleet, absl::Now())) {
     const char* none = domain.state == kUnknownState ? kUnreadable : "-";
     rows.push_back({domain.name, domain.job, domain.state,
                     domain.expires ? cli::OutputTime(*domain.expires) : none,
                     domain.hosts.empty() ? none : absl::StrJoin(domain.hosts, ","),
                     MessageOf(domain)});
   }
-  return PrintFleetListing(session, *fleet, rows, {{"domains", DomainsJson(*fleet, absl::Now())}});
+  return PrintFleetListing(session, fleet, rows, {{"domains", DomainsJson(fleet, absl::Now())}});
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/time_text.h"
 #include "src/client/watcher.h"
 #include "src/command/own_grants.h"
@@ -100,19 +101,18 @@ absl::StatusOr<int64_t> AddPastEvents(const client::Caller& caller, const client
   const size_t full = events.size() + query.limit;
   int64_t revision = 0;
   do {
-    const absl::StatusOr<stelepb::HistoryResponse> page = client::History(caller, request);
-    if (!page.ok()) return page.status();
-    if (revision == 0) revision = page->header().revision();
-    for (const stelepb::Change& change : page->changes()) {
+    STELE_TRY_ASSIGN(const stelepb::HistoryResponse page, client::History(caller, request));
+    if (revision == 0) revision = page.header().revision();
+    for (const stelepb::Change& change : page.changes()) {
       // Before the compaction, what changed cannot be told.
-      if (change.kv().mod_revision() <= page->compact_revision()) continue;
+      if (change.kv().mod_revision() <= page.compact_revision()) continue;
       const std::optional<Event> event = reader.Read(change);
       if (!event || !query.is_wanted(*event)) continue;
       events.push_back({*event, absl::FromUnixMillis(change.time_ms()), change.user(),
                         change.kv().mod_revision()});
       if (events.size() == full) return revision;
     }
-    request.set_page(page->next_page());
+    request.set_page(page.next_page());
   } while (!request.page().empty());
   return revision;
 }
@@ -127,10 +127,9 @@ absl::StatusOr<PastEvents> ReadPastEvents(const client::Caller& caller,
                                           const EventQuery& query, EventReader& reader) {
   PastEvents past;
   for (const client::KeyRange& range : ranges) {
-    const absl::StatusOr<int64_t> revision =
-        AddPastEvents(caller, range, query, reader, past.events);
-    if (!revision.ok()) return revision.status();
-    past.revisions.push_back(*revision);
+    STELE_TRY_ASSIGN(const int64_t revision,
+                     AddPastEvents(caller, range, query, reader, past.events));
+    past.revisions.push_back(revision);
   }
   std::ranges::stable_sort(past.events, std::greater(), &TimedEvent::revision);
   past.events.resize(std::min(past.events.size(), query.limit));
@@ -154,15 +153,14 @@ class EventsCommand {
     if (!since) {
       return BadArguments("--since: " + Quoted(since_) + " is not a time such as 10m or 14:00");
     }
-    const absl::StatusOr<ReadableFleet> fleet = ReadReadableFleet(caller, kRoot);
-    if (!fleet.ok()) return fleet.status();
-    if (!fleet->is_whole()) cli::WriteText(stderr, cli::kOnlyReadableNote);
-    EventReader reader(fleet->state);
+    STELE_TRY_ASSIGN(const ReadableFleet fleet, ReadReadableFleet(caller, kRoot));
+    if (!fleet.is_whole()) cli::WriteText(stderr, cli::kOnlyReadableNote);
+    EventReader reader(fleet.state);
     const EventQuery query = {*since, std::bind_front(&EventsCommand::IsWanted, this),
                               kMaxPastEvents};
-    const absl::StatusOr<PastEvents> past = ReadPastEvents(caller, fleet->ranges, query, reader);
+    const absl::StatusOr<PastEvents> past = ReadPastEvents(caller, fleet.ranges, query, reader);
     if (absl::IsUnimplemented(past.status())) {
-      if (follows_) return Follow(caller, fleet->ranges, {}, reader);
+      if (follows_) return Follow(caller, fleet.ranges, {}, reader);
       return absl::FailedPreconditionError(
           "this store keeps no history of changes; use --follow for new events");
     }
@@ -171,7 +169,7 @@ class EventsCommand {
       cli::Warn("these are only the latest events; name a job for earlier ones");
     }
     std::for_each(past->events.rbegin(), past->events.rend(), Print);
-    return follows_ ? Follow(caller, fleet->ranges, past->revisions, reader) : absl::OkStatus();
+    return follows_ ? Follow(caller, fleet.ranges, past->revisions, reader) : absl::OkStatus();
   }
 
  private:
@@ -216,14 +214,13 @@ class EventsCommand {
 
   absl::Status PrintNewEvents(client::Watcher& watcher, EventReader& reader) {
     while (true) {
-      const auto response = watcher.Next();
-      if (!response.ok()) return response.status();
-      if (response->canceled()) {
+      STELE_TRY_ASSIGN(const auto response, watcher.Next());
+      if (response.canceled()) {
         return absl::AbortedError(
             "the store has ended the watch, and events may be missing; run the command again");
       }
       const std::lock_guard lock(mutex_);
-      for (const mvccpb::Event& change : response->events()) {
+      for (const mvccpb::Event& change : response.events()) {
         std::optional<Event> event = reader.Read(change);
         if (!event || !IsWanted(*event)) continue;
         reader.Mask(*event);
@@ -244,11 +241,10 @@ absl::StatusOr<Json> EventsJson(const client::Caller& caller, const ReadableFlee
                                 absl::Time since, const std::string& job, size_t limit) {
   EventReader reader(fleet.state);
   const auto is_wanted = [&job](const Event& event) { return job.empty() || event.job == job; };
-  const absl::StatusOr<PastEvents> past =
-      ReadPastEvents(caller, fleet.ranges, {since, is_wanted, limit}, reader);
-  if (!past.ok()) return past.status();
+  STELE_TRY_ASSIGN(const PastEvents past,
+                   ReadPastEvents(caller, fleet.ranges, {since, is_wanted, limit}, reader));
   Json list = Json::array();
-  for (const TimedEvent& each : past->events) list.push_back(EventJson(each));
+  for (const TimedEvent& each : past.events) list.push_back(EventJson(each));
   return list;
 }
 

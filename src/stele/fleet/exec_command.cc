@@ -10,6 +10,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/command/terminal.h"
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/exec.h"
@@ -157,14 +158,10 @@ absl::Status RunExec(ExecRequest request, cli::Session& session, const Strings& 
   if (!std::ranges::all_of(arguments, [](const std::string& word) { return IsUtf8(word); })) {
     return BadArguments("the command must be UTF-8 text");
   }
-  const absl::StatusOr<FleetState> state = LoadFleet(session);
-  if (!state.ok()) return state.status();
-  if (absl::Status meant = CheckProjectOfJobs(*state, {arguments[0]}, Harm::kPossible);
-      !meant.ok()) {
-    return meant;
-  }
-  const Assignment* chosen = ChooseInstance(*state, arguments[0]);
-  if (chosen == nullptr && !state->jobs.contains(arguments[0])) return NoSuchJob(arguments[0]);
+  STELE_TRY_ASSIGN(const FleetState state, LoadFleet(session));
+  STELE_TRY(CheckProjectOfJobs(state, {arguments[0]}, Harm::kPossible));
+  const Assignment* chosen = ChooseInstance(state, arguments[0]);
+  if (chosen == nullptr && !state.jobs.contains(arguments[0])) return NoSuchJob(arguments[0]);
   if (chosen == nullptr) {
     return cli::Failure(cli::kExitError,
                         arguments[0] + " has no running instance; see `stele fleet ps`");
@@ -179,7 +176,7 @@ absl::Status RunExec(ExecRequest request, cli::Session& session, const Strings& 
         session, ticket.status(),
         {cli::KeyGrant::ReadWrite(absl::StrCat(kExecTicketsPrefix, request.job, "/"))});
   }
-  const std::string url = UrlOfAgent(*state, chosen->host);
+  const std::string url = UrlOfAgent(state, chosen->host);
   const auto output = AgentClient::For(url, session.flags(), ticket->secret);
   const auto input = AgentClient::For(url, session.flags(), ticket->secret);
   const absl::StatusOr<int> code = !output.ok()  ? output.status()

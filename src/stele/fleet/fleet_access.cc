@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/client/boot_time.h"
 #include "src/command/exit_status.h"
 #include "src/command/grants.h"
@@ -76,16 +77,14 @@ absl::Status MayNotReadFleet() {
 }
 
 absl::StatusOr<FleetState> LoadFleet(cli::Session& session) {
-  absl::StatusOr<std::optional<FleetState>> state = LoadFleetIfPermitted(session);
-  if (!state.ok()) return state.status();
-  if (!*state) return MayNotReadFleet();
-  return **std::move(state);
+  STELE_TRY_ASSIGN(std::optional<FleetState> state, LoadFleetIfPermitted(session));
+  if (!state) return MayNotReadFleet();
+  return *std::move(state);
 }
 
 absl::StatusOr<std::optional<FleetState>> LoadFleetIfPermitted(cli::Session& session) {
-  const absl::StatusOr<client::Client*> client = session.client();
-  if (!client.ok()) return client.status();
-  const absl::StatusOr<Changes> snapshot = ReadSnapshot(**client, kRoot);
+  STELE_TRY_ASSIGN(client::Client* const client, session.client());
+  const absl::StatusOr<Changes> snapshot = ReadSnapshot(*client, kRoot);
   if (absl::IsPermissionDenied(snapshot.status())) return std::nullopt;
   if (!snapshot.ok()) return cli::CallFailure(session, snapshot.status());
   FleetState state;
@@ -94,9 +93,8 @@ absl::StatusOr<std::optional<FleetState>> LoadFleetIfPermitted(cli::Session& ses
 }
 
 absl::StatusOr<Outcome> CommitFor(cli::Session& session, const Transaction& transaction) {
-  const absl::StatusOr<client::Client*> client = session.client();
-  if (!client.ok()) return client.status();
-  absl::StatusOr<Outcome> outcome = CommitTransaction(**client, transaction);
+  STELE_TRY_ASSIGN(client::Client* const client, session.client());
+  absl::StatusOr<Outcome> outcome = CommitTransaction(*client, transaction);
   if (outcome.ok()) return outcome;
   return NameGrants(session, cli::CallFailure(session, outcome.status()),
                     GrantsToWrite(KeysWrittenBy({transaction})));
@@ -104,12 +102,11 @@ absl::StatusOr<Outcome> CommitFor(cli::Session& session, const Transaction& tran
 
 absl::StatusOr<bool> CommitChain(cli::Session& session, const std::vector<Transaction>& chain) {
   if (chain.size() > 1) {
-    if (absl::Status may = CheckMayWrite(session, KeysWrittenBy(chain)); !may.ok()) return may;
+    STELE_TRY(CheckMayWrite(session, KeysWrittenBy(chain)));
   }
   for (const Transaction& transaction : chain) {
-    const absl::StatusOr<Outcome> outcome = CommitFor(session, transaction);
-    if (!outcome.ok()) return outcome.status();
-    if (!outcome->succeeded) return false;
+    STELE_TRY_ASSIGN(const Outcome outcome, CommitFor(session, transaction));
+    if (!outcome.succeeded) return false;
   }
   return true;
 }
@@ -119,11 +116,10 @@ void PrintStep(const std::string& line) { cli::WriteText(stderr, line + "\n"); }
 absl::StatusOr<JobChange> ChangeJob(
     cli::Session& session, const std::string& name, ChangeMode mode,
     const std::function<absl::StatusOr<Job>(const std::optional<Job>&)>& change) {
-  const absl::StatusOr<client::Client*> client = session.client();
-  if (!client.ok()) return client.status();
+  STELE_TRY_ASSIGN(client::Client* const client, session.client());
   const std::string key = JobKey(name);
   while (true) {
-    const absl::StatusOr<Entry> entry = ReadEntry(**client, key);
+    const absl::StatusOr<Entry> entry = ReadEntry(*client, key);
     if (!entry.ok()) return cli::CallFailure(session, entry.status());
     std::optional<Job> before;
     if (entry->value) {
@@ -131,18 +127,16 @@ absl::StatusOr<JobChange> ChangeJob(
       if (!decoded.ok()) return MalformedJob(name, decoded.status().message());
       before = *std::move(decoded);
     }
-    const absl::StatusOr<Job> after = change(before);
-    if (!after.ok()) return after.status();
-    if (absl::Status valid = Validate(*after); !valid.ok()) return BadArguments(valid.message());
-    if (mode == ChangeMode::kDryRun || before == *after) return JobChange{before, *after};
+    STELE_TRY_ASSIGN(const Job after, change(before));
+    if (absl::Status valid = Validate(after); !valid.ok()) return BadArguments(valid.message());
+    if (mode == ChangeMode::kDryRun || before == after) return JobChange{before, after};
     if (mode == ChangeMode::kAwaited) {
-      if (absl::Status may = CheckMayWait(session, {key}); !may.ok()) return may;
+      STELE_TRY(CheckMayWait(session, {key}));
     }
-    const absl::StatusOr<Outcome> outcome = CommitFor(
-        session,
-        {{{key, Guard::Field::kModRevision, entry->mod_revision}}, {{key, Encode(*after)}}});
-    if (!outcome.ok()) return outcome.status();
-    if (outcome->succeeded) return JobChange{before, *after, outcome->revision};
+    STELE_TRY_ASSIGN(const Outcome outcome,
+                     CommitFor(session, {{{key, Guard::Field::kModRevision, entry->mod_revision}},
+                                         {{key, Encode(after)}}}));
+    if (outcome.succeeded) return JobChange{before, after, outcome.revision};
   }
 }
 

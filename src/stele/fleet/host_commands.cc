@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/client/boot_time.h"
 #include "src/command/exit_status.h"
 #include "src/command/result.h"
@@ -92,13 +93,12 @@ std::string HostState(const HostOverview& overview) {
 
 absl::Status RunHosts(cli::Session& session, const Strings& arguments) {
   if (!arguments.empty()) return BadArguments("hosts takes no argument");
-  const absl::StatusOr<ReadableFleet> fleet = LoadReadableFleet(session, kHostsPrefix);
-  if (!fleet.ok()) return fleet.status();
+  STELE_TRY_ASSIGN(const ReadableFleet fleet, LoadReadableFleet(session, kHostsPrefix));
   std::vector<Strings> rows = {
       {"HOST", "STATE", "ADDRESS", "INSTANCES", "MEMORY", "CPUS", "LABELS", "MESSAGE"}};
-  for (const auto& [name, overview] : ListedHosts(*fleet)) {
+  for (const auto& [name, overview] : ListedHosts(fleet)) {
     const Host& host = overview.host;
-    Strings notes = {name == fleet->state.scheduler ? "scheduler" : "", host.problem,
+    Strings notes = {name == fleet.state.scheduler ? "scheduler" : "", host.problem,
                      NetworkNote(overview),
                      overview.drain != nullptr ? overview.drain->reason : ""};
     std::erase(notes, "");
@@ -110,8 +110,8 @@ absl::Status RunHosts(cli::Session& session, const Strings& arguments) {
          CpusText(overview.used.cpu_millis) + "/" + CpusText(host.capacity.cpu_millis),
          labels.empty() ? "-" : labels, absl::StrJoin(notes, "; ")});
   }
-  absl::Status printed = PrintFleetListing(session, *fleet, rows, {{"hosts", HostsJson(*fleet)}});
-  Findings problems = ListedFindings(*fleet);
+  absl::Status printed = PrintFleetListing(session, fleet, rows, {{"hosts", HostsJson(fleet)}});
+  Findings problems = ListedFindings(fleet);
   std::erase_if(problems, [](const Finding& each) { return !each.is_problem; });
   if (printed.ok() && session.format() != cli::Format::kJson) PrintFindings("Problem", problems);
   return printed;
@@ -120,20 +120,17 @@ absl::Status RunHosts(cli::Session& session, const Strings& arguments) {
 // No drain: removes the record.
 absl::Status WriteDrain(cli::Session& session, const Strings& arguments, const Drain* drain) {
   if (arguments.size() != 1) return BadArguments("give the name of one host");
-  const absl::StatusOr<FleetState> state = LoadFleet(session);
-  if (!state.ok()) return state.status();
+  STELE_TRY_ASSIGN(const FleetState state, LoadFleet(session));
   const std::string& host = arguments[0];
-  if (!HostsOf(*state).contains(host) && !state->malformed.contains(DrainKey(host))) {
+  if (!HostsOf(state).contains(host) && !state.malformed.contains(DrainKey(host))) {
     return cli::Failure(cli::kExitError, absl::StrCat("there is no host ", Quoted(host),
                                                       "; `stele fleet hosts` lists the hosts"));
   }
   Write write = {DrainKey(host), std::nullopt};
   if (drain != nullptr) write.value = Encode(*drain);
-  const absl::StatusOr<Outcome> outcome = CommitFor(session, {{}, {write}});
-  if (!outcome.ok()) return outcome.status();
-  cli::PrintResult(
-      drain != nullptr ? "" : Printable(host) + " takes instances again\n",
-      {{"host", host}, {"drained", drain != nullptr}, {"revision", outcome->revision}});
+  STELE_TRY_ASSIGN(const Outcome outcome, CommitFor(session, {{}, {write}}));
+  cli::PrintResult(drain != nullptr ? "" : Printable(host) + " takes instances again\n",
+                   {{"host", host}, {"drained", drain != nullptr}, {"revision", outcome.revision}});
   return absl::OkStatus();
 }
 
@@ -144,9 +141,7 @@ cli::Runner PrepareDrain(cli::FlagSet& flags) {
   flags.Add("reason", &drain->reason, "A note that `stele fleet hosts` shows");
   wait->Register(flags);
   return [drain, wait](cli::Session& session, const Strings& arguments) {
-    if (absl::Status written = WriteDrain(session, arguments, drain.get()); !written.ok()) {
-      return written;
-    }
+    STELE_TRY(WriteDrain(session, arguments, drain.get()));
     const std::string& host = arguments[0];
     return Await(session, *wait, {std::bind_front(JudgeImageCopies, host), [&](Observation& seen) {
                                     return JudgeDrain(host, seen.jobs);

@@ -7,6 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/client/boot_time.h"
 #include "src/command/exit_status.h"
 #include "src/command/records/client_calls.h"
@@ -155,24 +156,23 @@ absl::Status RunHostRemoval(cli::Session& session, const Strings& arguments) {
     return BadArguments("give the name of one host");
   }
   const std::string& host = arguments[0];
-  const absl::StatusOr<client::Client*> client = session.client();
-  if (!client.ok()) return client.status();
-  const absl::StatusOr<Changes> records = ReadSnapshot(**client, kRoot);
+  STELE_TRY_ASSIGN(client::Client* const client, session.client());
+  const absl::StatusOr<Changes> records = ReadSnapshot(*client, kRoot);
   if (!records.ok()) return cli::CallFailure(session, records.status());
   FleetState state;
   state.Apply(*records);
-  if (absl::Status free = CheckNoLastCopy(state, host); !free.ok()) return free;
+  STELE_TRY(CheckNoLastCopy(state, host));
   const Strings keys = KeysOfHost(state, *records, host);
   if (keys.empty() && !state.marks.contains(host)) {
     return CommandError("there is no host " + Quoted(host) +
                         "; `stele fleet hosts` lists the hosts");
   }
-  if (absl::Status may = CheckMayWrite(session, keys); !may.ok()) return may;
+  STELE_TRY(CheckMayWrite(session, keys));
   for (const std::string& key : keys) {
-    const auto deleted = CommitFor(
-        session, {{{HostKey(host), Guard::Field::kModRevision, 0}}, {{key, std::nullopt}}});
-    if (!deleted.ok()) return deleted.status();
-    if (!deleted->succeeded) return CommandError(host + " is up; drain it, and stop its agent");
+    STELE_TRY_ASSIGN(const auto deleted,
+                     CommitFor(session, {{{HostKey(host), Guard::Field::kModRevision, 0}},
+                                         {{key, std::nullopt}}}));
+    if (!deleted.succeeded) return CommandError(host + " is up; drain it, and stop its agent");
   }
   cli::PrintResult(host + " is removed\n", {{"host", host}, {"result", "removed"}});
   return absl::OkStatus();

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/text_file.h"
 #include "src/command/system/program.h"
 #include "src/fleet/model/data.h"
@@ -69,9 +70,8 @@ absl::StatusOr<fs::path> MemberOf(const fs::path& directory, const std::string& 
 template <typename Record>
 absl::Status ReadMember(const fs::path& directory, const std::string& name, Record& record) {
   const absl::StatusOr<fs::path> path = MemberOf(directory, name);
-  const absl::StatusOr<std::string> text = path.ok() ? text::ReadBytes(*path, 4) : path.status();
-  if (!text.ok()) return text.status();
-  const std::string problem = FromJson(Json::parse(*text, nullptr, false), record);
+  STELE_TRY_ASSIGN(const std::string text, path.ok() ? text::ReadBytes(*path, 4) : path.status());
+  const std::string problem = FromJson(Json::parse(text, nullptr, false), record);
   return problem.empty() ? absl::OkStatus() : absl::InvalidArgumentError(name + problem);
 }
 
@@ -105,24 +105,22 @@ bool IsZstdFile(const fs::path& path) {
 absl::StatusOr<ArchivedImage> ImageOfEntry(const fs::path& directory, const ArchiveEntry& entry) {
   const absl::StatusOr<fs::path> path = MemberOf(directory, entry.config);
   const absl::StatusOr<std::string> text = path.ok() ? text::ReadBytes(*path, 4) : path.status();
-  const absl::StatusOr<ImageConfig> config = text.ok() ? ParseImageConfig(*text) : text.status();
-  if (!config.ok()) return config.status();
-  if (config->layers.size() != entry.layers.size()) {
+  STELE_TRY_ASSIGN(const ImageConfig config, text.ok() ? ParseImageConfig(*text) : text.status());
+  if (config.layers.size() != entry.layers.size()) {
     return absl::InvalidArgumentError("its manifest and its configuration list different layers");
   }
   ArchivedImage image = {entry.names,
-                         {"", Sha256Hex(*text), config->arch, 0, absl::Now()},
+                         {"", Sha256Hex(*text), config.arch, 0, absl::Now()},
                          {{Sha256Hex(*text), *path}}};
   for (size_t i = 0; i < entry.layers.size(); ++i) {
-    const absl::StatusOr<fs::path> layer = MemberOf(directory, entry.layers[i]);
-    if (!layer.ok()) return layer.status();
-    if (IsZstdFile(*layer)) {
+    STELE_TRY_ASSIGN(const fs::path layer, MemberOf(directory, entry.layers[i]));
+    if (IsZstdFile(layer)) {
       return absl::InvalidArgumentError(
           "a layer is compressed with zstd; save the image with gzip or without compression, or "
           "let the hosts pull it from a registry");
     }
-    if (image.parts.emplace(config->layers[i], *layer).second) {
-      image.record.bytes += static_cast<int64_t>(fs::file_size(*layer));
+    if (image.parts.emplace(config.layers[i], layer).second) {
+      image.record.bytes += static_cast<int64_t>(fs::file_size(layer));
     }
   }
   return image;
@@ -150,9 +148,8 @@ absl::StatusOr<std::vector<ArchivedImage>> ReadImageArchive(const fs::path& arch
   }
   std::vector<ArchivedImage> images;
   for (const ArchiveEntry& entry : entries) {
-    absl::StatusOr<ArchivedImage> image = ImageOfEntry(directory, entry);
-    if (!image.ok()) return image.status();
-    images.push_back(*std::move(image));
+    STELE_TRY_ASSIGN(ArchivedImage image, ImageOfEntry(directory, entry));
+    images.push_back(std::move(image));
   }
   return images;
 }

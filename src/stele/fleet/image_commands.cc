@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "src/base/status_macros.h"
 #include "src/command/exit_status.h"
 #include "src/command/go_text.h"
 #include "src/command/result.h"
@@ -29,9 +30,8 @@ absl::StatusOr<std::vector<ArchivedImage>> ImagesToPush(LocalImages& local,
   if (names.empty()) return BadArguments("give the names of local images, or --archive FILE");
   std::vector<ArchivedImage> images;
   for (const std::string& name : names) {
-    absl::StatusOr<ArchivedImage> image = local.Export(name);
-    if (!image.ok()) return image.status();
-    images.push_back(*std::move(image));
+    STELE_TRY_ASSIGN(ArchivedImage image, local.Export(name));
+    images.push_back(std::move(image));
   }
   return images;
 }
@@ -94,7 +94,7 @@ absl::Status RunImagesRemove(cli::Session& session, const Strings& names) {
     const size_t at = std::min(name.find('@'), name.size());
     keys.push_back(ImageNameKey(CanonicalImageName(name.substr(0, at)) + name.substr(at)));
   }
-  if (const auto client = session.client(); !client.ok()) return client.status();
+  STELE_TRY(session.client().status());
   Grants needed;
   for (const std::string& key : keys) {
     needed.push_back({cli::KeyGrant::Access::kReadWrite, client::KeyRange::One(key)});
@@ -109,10 +109,10 @@ absl::Status RunImagesRemove(cli::Session& session, const Strings& names) {
       return cli::Failure(cli::kExitError, absl::StrCat("no image was pushed as ", Quoted(names[i]),
                                                         "; `stele fleet images` lists them"));
     }
-    const auto removed = absent.ok() ? CommitFor(session, {{}, {{keys[i], std::nullopt}}}) : absent;
-    if (!removed.ok()) return removed.status();
+    STELE_TRY_ASSIGN(const auto removed,
+                     absent.ok() ? CommitFor(session, {{}, {{keys[i], std::nullopt}}}) : absent);
     cli::PrintResult(Printable(names[i]) + " removed\n",
-                     {{"name", names[i]}, {"result", "removed"}, {"revision", removed->revision}});
+                     {{"name", names[i]}, {"result", "removed"}, {"revision", removed.revision}});
   }
   return absl::OkStatus();
 }

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "src/base/descriptor.h"
+#include "src/base/status_macros.h"
 #include "src/command/system/files.h"
 #include "src/command/system/program.h"
 #include "src/fleet/images/covered_files.h"
@@ -27,7 +28,7 @@ void ApplyWhiteout(const fs::path& member, StringMap& files) {
 absl::Status AddMembers(const fs::path& layer, const std::string& members, StringMap& files) {
   const fs::path top = layer.string() + "~files";
   const fs::path list = layer.string() + "~members";
-  if (absl::Status written = WriteAtomically(list, members); !written.ok()) return written;
+  STELE_TRY(WriteAtomically(list, members));
   std::error_code error;
   fs::create_directory(top, error);
   // A device, or a hard link to a file elsewhere, ends it with 2 after it has unpacked the rest.
@@ -72,13 +73,11 @@ absl::Status AddLayer(const fs::path& layer, const Strings& directories, StringM
 }  // namespace
 
 absl::StatusOr<StringMap> FilesOfImage(const ArchivedImage& image, const Strings& directories) {
-  const absl::StatusOr<ImageConfig> config =
-      ParseImageConfig(ContentOf(image.parts.at(image.record.id)));
-  if (!config.ok()) return config.status();
+  STELE_TRY_ASSIGN(const ImageConfig config,
+                   ParseImageConfig(ContentOf(image.parts.at(image.record.id))));
   StringMap files;
-  for (const std::string& digest : config->layers) {
-    absl::Status added = AddLayer(image.parts.at(digest), directories, files);
-    if (!added.ok()) return added;
+  for (const std::string& digest : config.layers) {
+    STELE_TRY(AddLayer(image.parts.at(digest), directories, files));
   }
   return files;
 }

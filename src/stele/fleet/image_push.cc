@@ -6,6 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "src/base/status_macros.h"
 #include "src/client/boot_time.h"
 #include "src/command/exit_status.h"
 #include "src/command/go_text.h"
@@ -163,27 +164,23 @@ absl::Status ImagePush::Send(const ArchivedImage& image) {
 }
 
 absl::Status ImagePush::SendTo(const Host& host, const ArchivedImage& image) const {
-  const auto agent =
-      AgentClient::For(UrlOfAgent(*state_, host.name), session_->flags(), ticket_.secret);
-  if (!agent.ok()) return agent.status();
-  (*agent)->DetectDeadHost();
-  (*agent)->http().set_read_timeout(15L * 60);  // it checks a whole layer after its last piece
+  STELE_TRY_ASSIGN(const auto agent, AgentClient::For(UrlOfAgent(*state_, host.name),
+                                                      session_->flags(), ticket_.secret));
+  agent->DetectDeadHost();
+  agent->http().set_read_timeout(15L * 60);  // it checks a whole layer after its last piece
   Json sizes = Json::object();
   for (const auto& [digest, file] : image.parts) sizes[digest] = std::filesystem::file_size(file);
-  const absl::StatusOr<std::string> answer = PostTo(**agent, "/v1/images/missing", JsonText(sizes));
-  if (!answer.ok()) return answer.status();
+  STELE_TRY_ASSIGN(const std::string answer, PostTo(*agent, "/v1/images/missing", JsonText(sizes)));
   Strings missing;
-  FromJson(Json::parse(*answer, nullptr, /*allow_exceptions=*/false), missing);
+  FromJson(Json::parse(answer, nullptr, /*allow_exceptions=*/false), missing);
   std::erase_if(missing, [&](const std::string& digest) { return !image.parts.contains(digest); });
   int64_t total = 0;
   for (const std::string& digest : missing) total += sizes[digest].get<int64_t>();
   cli::Progress progress("sending " + Printable(image.record.name), total,
                          cli::Progress::Unit::kBytes);
-  PartUpload upload(agent->get());
+  PartUpload upload(agent.get());
   for (const std::string& digest : missing) {
-    if (absl::Status sent = upload.Send(digest, image.parts.at(digest), progress); !sent.ok()) {
-      return sent;
-    }
+    STELE_TRY(upload.Send(digest, image.parts.at(digest), progress));
   }
   progress.Clear();
   std::erase(missing, image.record.id);
@@ -195,12 +192,11 @@ absl::Status ImagePush::SendTo(const Host& host, const ArchivedImage& image) con
 
 absl::Status ImagePush::Provide(const Host& host, const PushedImage& image, bool loads) {
   if (loaded_.contains({image.id, host.name})) return absl::OkStatus();
-  const auto agent =
-      AgentClient::For(UrlOfAgent(*state_, host.name), session_->flags(), ticket_.secret);
-  if (!agent.ok()) return agent.status();
-  (*agent)->DetectDeadHost();
+  STELE_TRY_ASSIGN(const auto agent, AgentClient::For(UrlOfAgent(*state_, host.name),
+                                                      session_->flags(), ticket_.secret));
+  agent->DetectDeadHost();
   absl::Duration speak_at = client::BootTime() + absl::Seconds(2);
-  absl::Status status = (*agent)->RunTransfer(
+  absl::Status status = agent->RunTransfer(
       [&](FrameKind /*kind*/, const std::string& text) {
         if (client::BootTime() >= speak_at) {
           speak_at = client::BootTime() + absl::Seconds(5);
@@ -238,17 +234,16 @@ absl::Status ImagePush::Preload(const Job& job) {
 
 absl::StatusOr<VolumeDifference> ImagePush::Compare(const std::string& job, const Volume& volume,
                                                     const StringMap& files) const {
-  const auto agent =
-      AgentClient::For(UrlOfAgent(*state_, volume.host), session_->flags(), ticket_.secret);
-  if (!agent.ok()) return agent.status();
-  (*agent)->DetectDeadHost();
-  (*agent)->http().set_read_timeout(15L * 60);
-  const absl::StatusOr<std::string> answer =
-      PostTo(**agent, absl::StrCat("/v1/images/covered?volume=", volume.name, "&job=", job),
-             JsonText(ToJson(files)));
-  if (!answer.ok()) return answer.status();
+  STELE_TRY_ASSIGN(const auto agent, AgentClient::For(UrlOfAgent(*state_, volume.host),
+                                                      session_->flags(), ticket_.secret));
+  agent->DetectDeadHost();
+  agent->http().set_read_timeout(15L * 60);
+  STELE_TRY_ASSIGN(
+      const std::string answer,
+      PostTo(*agent, absl::StrCat("/v1/images/covered?volume=", volume.name, "&job=", job),
+             JsonText(ToJson(files))));
   VolumeDifference difference;
-  const std::string problem = FromJson(Json::parse(*answer, nullptr, false), difference);
+  const std::string problem = FromJson(Json::parse(answer, nullptr, false), difference);
   if (!problem.empty()) return absl::UnknownError("the response" + problem);
   return difference;
 }

@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/command/poll.h"
 #include "src/command/records/client_calls.h"
 #include "src/command/result.h"
@@ -31,7 +32,7 @@ using VisibleFleet = std::optional<FleetState>;
 absl::StatusOr<VisibleFleet> FleetAround(cli::Session& session, const Strings& jobs, Harm harm) {
   absl::StatusOr<VisibleFleet> fleet = LoadFleetIfPermitted(session);
   if (!fleet.ok() || !*fleet) return fleet;
-  if (absl::Status meant = CheckProjectOfJobs(**fleet, jobs, harm); !meant.ok()) return meant;
+  STELE_TRY(CheckProjectOfJobs(**fleet, jobs, harm));
   return fleet;
 }
 
@@ -44,12 +45,11 @@ absl::Status CheckInProjectDirectory(cli::Session& session, const Strings& jobs,
 absl::Status ChangeAndAwait(
     cli::Session& session, const std::string& name, const DeployFlags& flags,
     const std::function<absl::StatusOr<Job>(const std::optional<Job>&)>& edit) {
-  const absl::StatusOr<JobChange> change = ChangeJob(session, name, flags.mode(), edit);
-  if (!change.ok()) return change.status();
-  PrintChange(*change, flags);
+  STELE_TRY_ASSIGN(const JobChange change, ChangeJob(session, name, flags.mode(), edit));
+  PrintChange(change, flags);
   if (flags.dry_run) return absl::OkStatus();
-  return ConcludeJobs(session, flags.wait,
-                      Await(session, flags.wait, {RolloutJudge(change->after)}), {*change});
+  return ConcludeJobs(session, flags.wait, Await(session, flags.wait, {RolloutJudge(change.after)}),
+                      {change});
 }
 
 absl::Status EditJob(cli::Session& session, const std::string& name, const DeployFlags& flags,
@@ -75,10 +75,9 @@ absl::Status CheckAgentsRead(const VisibleFleet& state, const JobRequest& reques
 
 absl::Status UsePushedImage(cli::Session& session, const VisibleFleet& state, JobRequest& request,
                             bool dry_run) {
-  const absl::StatusOr<client::Client*> client = session.client();
-  if (!client.ok()) return client.status();
+  STELE_TRY_ASSIGN(client::Client* const client, session.client());
   const absl::StatusOr<Changes> names =
-      ReadSnapshot(**client, ImageNameKey(CanonicalImageName(request.spec.container.image)));
+      ReadSnapshot(*client, ImageNameKey(CanonicalImageName(request.spec.container.image)));
   if (absl::IsPermissionDenied(names.status()) || (names.ok() && names->entries.empty())) {
     return absl::OkStatus();
   }
@@ -142,30 +141,28 @@ cli::Runner PrepareFleetRun(cli::FlagSet& flags) {
       return BadArguments(absl::StrCat("unexpected argument ", Quoted(arguments[1]),
                                        "; give the image with --image, and a command after --"));
     }
-    absl::StatusOr<JobRequest> request = run->RequestOf(arguments);
-    if (!request.ok()) return request.status();
-    absl::StatusOr<VisibleFleet> fleet = FleetAround(session, {request->name}, Harm::kPossible);
+    STELE_TRY_ASSIGN(JobRequest request, run->RequestOf(arguments));
+    absl::StatusOr<VisibleFleet> fleet = FleetAround(session, {request.name}, Harm::kPossible);
     // A host that has just started would get no instance.
     for (cli::Poll poll(absl::Milliseconds(200), absl::Seconds(10));
          fleet.ok() && *fleet && IsNetworkStarting(**fleet) && poll.Wait();) {
       fleet = LoadFleetIfPermitted(session);
     }
     if (!fleet.ok()) return fleet.status();
-    const Job* replaced = *fleet ? JobNamed(**fleet, request->name) : nullptr;
+    const Job* replaced = *fleet ? JobNamed(**fleet, request.name) : nullptr;
     if (replaced != nullptr && !replaced->current.spec.container.project.empty()) {
-      if (const absl::Status fit = CheckReplacesService(*replaced, request->spec.container);
+      if (const absl::Status fit = CheckReplacesService(*replaced, request.spec.container);
           !fit.ok()) {
         return cli::Failure(cli::kExitError, Printable(std::string(fit.message())));
       }
-      cli::Warn(absl::StrCat("this replaces the service ", request->name, " of project ",
+      cli::Warn(absl::StrCat("this replaces the service ", request.name, " of project ",
                              replaced->current.spec.container.project, "; `stele fleet rollback ",
-                             request->name, "` undoes that"));
+                             request.name, "` undoes that"));
     }
-    absl::Status ready = UsePushedImage(session, *fleet, *request, deploy->dry_run);
-    if (ready.ok()) ready = CheckAgentsRead(*fleet, *request);
-    if (!ready.ok()) return ready;
-    return ChangeAndAwait(session, request->name, *deploy, [&](const std::optional<Job>& existing) {
-      return JobToRun(*fleet, existing, *request);
+    STELE_TRY(UsePushedImage(session, *fleet, request, deploy->dry_run));
+    STELE_TRY(CheckAgentsRead(*fleet, request));
+    return ChangeAndAwait(session, request.name, *deploy, [&](const std::optional<Job>& existing) {
+      return JobToRun(*fleet, existing, request);
     });
   };
 }
@@ -177,14 +174,12 @@ cli::Runner PrepareFleetScale(cli::FlagSet& flags) {
   wait->Register(flags);
   return [duration, wait](cli::Session& session, const Strings& arguments) {
     if (arguments.size() != 2) return BadArguments("give a job and a count: scale web 8");
-    const auto count = ParseCount(arguments[1]);
-    if (!count.ok()) return count.status();
-    const auto span = ParseFor(*duration);
-    if (!span.ok()) return span.status();
-    const Harm harm = *count == 0 ? Harm::kPossible : Harm::kNone;
-    if (absl::Status s = CheckInProjectDirectory(session, {arguments[0]}, harm); !s.ok()) return s;
+    STELE_TRY_ASSIGN(const auto count, ParseCount(arguments[1]));
+    STELE_TRY_ASSIGN(const auto span, ParseFor(*duration));
+    const Harm harm = count == 0 ? Harm::kPossible : Harm::kNone;
+    STELE_TRY(CheckInProjectDirectory(session, {arguments[0]}, harm));
     return EditJob(session, arguments[0], {*wait},
-                   [&](const Job& job) { return Scale(job, *count, *span, absl::Now()); });
+                   [&](const Job& job) { return Scale(job, count, span, absl::Now()); });
   };
 }
 
@@ -213,10 +208,9 @@ cli::Runner PrepareFleetRestart(cli::FlagSet& flags) {
   wait->Register(flags);
   return [wait](cli::Session& session, const Strings& arguments) {
     if (arguments.size() != 1) return BadArguments("give the name of one job");
-    const absl::StatusOr<VisibleFleet> fleet = FleetAround(session, arguments, Harm::kNone);
-    if (!fleet.ok()) return fleet.status();
+    STELE_TRY_ASSIGN(const VisibleFleet fleet, FleetAround(session, arguments, Harm::kNone));
     return EditJob(session, arguments[0], {*wait},
-                   [&](const Job& job) { return Restarted(*fleet, job); });
+                   [&](const Job& job) { return Restarted(fleet, job); });
   };
 }
 
@@ -227,7 +221,7 @@ absl::Status WithdrawWaitingVersions(cli::Session& session, const FleetState& st
   if (names.empty()) return absl::OkStatus();
   Strings keys = {JobKey(migration)};
   for (const std::string& name : names) keys.push_back(JobKey(name));
-  if (absl::Status may = CheckMayWrite(session, keys); !may.ok()) return may;
+  STELE_TRY(CheckMayWrite(session, keys));
   Transaction transaction;
   for (const std::string& name : names) {
     const StoredJob& stored = state.jobs.at(name);
@@ -235,9 +229,8 @@ absl::Status WithdrawWaitingVersions(cli::Session& session, const FleetState& st
         {{{JobKey(name), Guard::Field::kModRevision, stored.mod_revision}},
          {{JobKey(name), Encode(Reverted(*stored.job, "rolled back with " + migration))}}});
   }
-  const absl::StatusOr<Outcome> outcome = CommitFor(session, transaction);
-  if (!outcome.ok()) return outcome.status();
-  if (!outcome->succeeded) return cli::Failure(cli::kExitError, "the jobs have changed; try again");
+  STELE_TRY_ASSIGN(const Outcome outcome, CommitFor(session, transaction));
+  if (!outcome.succeeded) return cli::Failure(cli::kExitError, "the jobs have changed; try again");
   cli::Warn("also rolled back, because their new versions wait for it: " +
             absl::StrJoin(names, ", "));
   return absl::OkStatus();
@@ -265,13 +258,10 @@ void WarnOfRollback(const FleetState& state, const std::string& name) {
 absl::Status RollBackJob(cli::Session& session, const VisibleFleet& fleet, const std::string& name,
                          const DeployFlags& flags) {
   if (fleet) {
-    const absl::StatusOr<bool> is_back = WithdrawFromRelease(session, *fleet, name, flags.dry_run);
-    if (!is_back.ok()) return is_back.status();
-    if (*is_back) return EditJob(session, name, flags, [](const Job& job) { return job; });
+    STELE_TRY_ASSIGN(const bool is_back, WithdrawFromRelease(session, *fleet, name, flags.dry_run));
+    if (is_back) return EditJob(session, name, flags, [](const Job& job) { return job; });
     WarnOfRollback(*fleet, name);
-    absl::Status withdrawn =
-        flags.dry_run ? absl::OkStatus() : WithdrawWaitingVersions(session, *fleet, name);
-    if (!withdrawn.ok()) return withdrawn;
+    STELE_TRY(flags.dry_run ? absl::OkStatus() : WithdrawWaitingVersions(session, *fleet, name));
   } else {
     cli::Warn(
         "you may not read the other jobs, so updates that wait for this one are not withdrawn");
@@ -307,20 +297,17 @@ cli::Runner PrepareFleetStop(cli::FlagSet& flags) {
   wait->Register(flags);
   return [wait](cli::Session& session, const Strings& arguments) {
     if (arguments.empty()) return BadArguments("give the names of the jobs to stop");
-    if (absl::Status s = CheckInProjectDirectory(session, arguments, Harm::kPossible); !s.ok()) {
-      return s;
-    }
+    STELE_TRY(CheckInProjectDirectory(session, arguments, Harm::kPossible));
     Strings keys;
     for (const std::string& name : arguments) {
       const std::string& key = keys.emplace_back(JobKey(name));
       // The guard holds if the job does not exist.
-      const auto absent = CommitFor(session, {{{key, Guard::Field::kVersion, 0}}, {}});
-      if (!absent.ok()) return absent.status();
-      if (absent->succeeded) return NoSuchJob(name);
+      STELE_TRY_ASSIGN(const auto absent,
+                       CommitFor(session, {{{key, Guard::Field::kVersion, 0}}, {}}));
+      if (absent.succeeded) return NoSuchJob(name);
     }
-    absl::Status stopped = wait->detach ? absl::OkStatus() : CheckMayWait(session, keys);
-    if (stopped.ok()) stopped = DeleteKeys(session, keys);
-    if (!stopped.ok()) return stopped;
+    STELE_TRY(wait->detach ? absl::OkStatus() : CheckMayWait(session, keys));
+    STELE_TRY(DeleteKeys(session, keys));
     for (const std::string& name : arguments) {
       cli::PrintResult("", StoppedJson(name, /*dry_run=*/false));
     }

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "src/base/status_macros.h"
 #include "src/command/exit_status.h"
 #include "src/fleet/images/copies.h"
 #include "src/fleet/model/keys.h"
@@ -17,10 +18,9 @@ namespace stele::fleet {
 
 absl::Status JobImages::Build(const ComposeFile& file) {
   for (const ImageBuild& build : file.builds) {
-    absl::StatusOr<ArchivedImage> image = local_.Build(build);
-    if (!image.ok()) return image.status();
-    image->record.name = ProjectImageName(build.image, file.project);
-    built_.push_back(*std::move(image));
+    STELE_TRY_ASSIGN(ArchivedImage image, local_.Build(build));
+    image.record.name = ProjectImageName(build.image, file.project);
+    built_.push_back(std::move(image));
   }
   return absl::OkStatus();
 }
@@ -115,16 +115,15 @@ absl::Status JobImages::CheckVolumes(cli::Session& session,
                                      const std::vector<JobChange>& changes) const {
   if (built_.empty()) return absl::OkStatus();
   const absl::StatusOr<FleetState> state = LoadFleet(session);
-  const absl::StatusOr<ImagePush> hosts =
-      state.ok() ? ImagePush::Begin(session, *state) : state.status();
-  if (!hosts.ok()) return hosts.status();
+  STELE_TRY_ASSIGN(const ImagePush hosts,
+                   state.ok() ? ImagePush::Begin(session, *state) : state.status());
   Strings failures;
   for (const JobChange& change : changes) {
     const auto image = std::ranges::find_if(built_, [&change](const ArchivedImage& each) {
       return each.record.id == change.after.current.spec.container.image_id;
     });
     if (image == built_.end()) continue;
-    for (const std::string& failure : FindHiddenCode(*hosts, *state, change.after, *image)) {
+    for (const std::string& failure : FindHiddenCode(hosts, *state, change.after, *image)) {
       failures.push_back(Printable(failure));
     }
   }

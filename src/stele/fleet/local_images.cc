@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "src/base/status_macros.h"
 #include "src/command/child_program.h"
 #include "src/command/exit_status.h"
 #include "src/command/system/files.h"
@@ -103,8 +104,8 @@ absl::StatusOr<fs::path> LocalImages::NewPath() {
 }
 
 absl::StatusOr<ArchivedImage> LocalImages::Build(const ImageBuild& build) {
-  if (absl::Status chosen = ChooseBuilder(); !chosen.ok()) return chosen;
-  if (absl::Status valid = ValidateImageName(build.image); !valid.ok()) return valid;
+  STELE_TRY(ChooseBuilder());
+  STELE_TRY(ValidateImageName(build.image));
   // Another build may take the name at any moment, and with Docker's containerd store the ID that a
   // build reports does not always name an image. So the image is exported by a tag of its own.
   const std::string own_tag = "localhost/stele-build:" + NewTicketSecret().substr(0, 16);
@@ -114,9 +115,7 @@ absl::StatusOr<ArchivedImage> LocalImages::Build(const ImageBuild& build) {
   words.insert(words.end(), build.flags.begin(), build.flags.end());
   if (!build.dockerfile_text.empty()) {
     const absl::StatusOr<fs::path> file = NewPath();
-    const absl::Status written =
-        file.ok() ? WriteAtomically(*file, build.dockerfile_text) : file.status();
-    if (!written.ok()) return written;
+    STELE_TRY(file.ok() ? WriteAtomically(*file, build.dockerfile_text) : file.status());
     words.push_back("--file=" + file->string());
   } else if (!build.dockerfile.empty()) {
     words.push_back("--file=" + build.dockerfile);
@@ -131,8 +130,8 @@ absl::StatusOr<ArchivedImage> LocalImages::Build(const ImageBuild& build) {
 }
 
 absl::StatusOr<ArchivedImage> LocalImages::Export(const std::string& name) {
-  if (absl::Status valid = ValidateImageName(name); !valid.ok()) return valid;
-  if (absl::Status chosen = ChooseBuilder(); !chosen.ok()) return chosen;
+  STELE_TRY(ValidateImageName(name));
+  STELE_TRY(ChooseBuilder());
   // Without a tag, Docker would save all images of the repository.
   const bool has_tag = name.find(':', name.rfind('/') + 1) != std::string::npos;
   return Save(has_tag ? name : name + ":latest", name);
@@ -140,26 +139,24 @@ absl::StatusOr<ArchivedImage> LocalImages::Export(const std::string& name) {
 
 absl::StatusOr<ArchivedImage> LocalImages::Save(const std::string& source,
                                                 const std::string& name) {
-  const absl::StatusOr<fs::path> archive = NewPath();
-  if (!archive.ok()) return archive.status();
+  STELE_TRY_ASSIGN(const fs::path archive, NewPath());
   std::fprintf(stderr, "%s: exporting\n", name.c_str());
   const Strings words =
-      Is("buildah") ? Strings{builder_, "push", source, "docker-archive:" + archive->string()}
-                    : Strings{builder_, "save", "--output=" + archive->string(), source};
+      Is("buildah") ? Strings{builder_, "push", source, "docker-archive:" + archive.string()}
+                    : Strings{builder_, "save", "--output=" + archive.string(), source};
   const absl::Status saved = RunProgram(words, absl::Hours(1)).status();
   if (!saved.ok()) return ImageFailure(absl::StrCat(builder_, " cannot export ", name), saved);
-  absl::StatusOr<std::vector<ArchivedImage>> images = Read(*archive, name);
-  unlink(archive->c_str());
+  absl::StatusOr<std::vector<ArchivedImage>> images = Read(archive, name);
+  unlink(archive.c_str());
   if (!images.ok()) return images.status();
   return std::move(images->front());
 }
 
 absl::StatusOr<std::vector<ArchivedImage>> LocalImages::Read(const std::string& archive,
                                                              const std::string& name) {
-  const absl::StatusOr<fs::path> directory = NewPath();
-  if (!directory.ok()) return directory.status();
+  STELE_TRY_ASSIGN(const fs::path directory, NewPath());
   if (archive == "-") return cli::Failure(cli::kExitBadArguments, "--archive needs a file");
-  absl::StatusOr<std::vector<ArchivedImage>> found = ReadImageArchive(archive, *directory);
+  absl::StatusOr<std::vector<ArchivedImage>> found = ReadImageArchive(archive, directory);
   if (!found.ok()) return ImageFailure("cannot read the archive " + archive, found.status());
   const auto lacks_name = [&name](const ArchivedImage& image) {
     return std::ranges::count(image.names, CanonicalImageName(name), CanonicalImageName) == 0;
@@ -173,7 +170,7 @@ absl::StatusOr<std::vector<ArchivedImage>> LocalImages::Read(const std::string& 
       return cli::Failure(cli::kExitError, "the archive does not name its image; add a name");
     }
     for (const std::string& each : own) {
-      if (absl::Status valid = ValidateImageName(each); !valid.ok()) return valid;
+      STELE_TRY(ValidateImageName(each));
       images.emplace_back(image).record.name = CanonicalImageName(each);
       if (names.insert(images.back().record.name).second) continue;
       return cli::Failure(cli::kExitError,

@@ -16,6 +16,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/command/exit_status.h"
 #include "src/command/records/client_calls.h"
 #include "src/fleet/model/json_record.h"
@@ -112,10 +113,9 @@ class LogReader {
   // Prints the lines of one instance after the first `lines`, which it raises. NotFound if the
   // instance has no container.
   absl::Status Read(const LogSource& source, const LogsFlags& flags, int64_t& lines) const {
-    const auto agent = AgentClient::For(source.url, session_.flags(), secret_);
-    if (!agent.ok()) return agent.status();
-    if (flags.follow) (*agent)->http().set_read_timeout(20L * 24 * 3600);
-    if (flags.kept != nullptr) (*agent)->http().set_read_timeout(5);
+    STELE_TRY_ASSIGN(const auto agent, AgentClient::For(source.url, session_.flags(), secret_));
+    if (flags.follow) (agent)->http().set_read_timeout(20L * 24 * 3600);
+    if (flags.kept != nullptr) (agent)->http().set_read_timeout(5);
     int code = 0;
     int64_t seen = 0;
     std::string pending;
@@ -124,7 +124,7 @@ class LogReader {
       lines = std::max(lines, seen);
       pending.erase(0, size + separator);
     };
-    const httplib::Result result = (*agent)->http().Get(
+    const httplib::Result result = agent->http().Get(
         absl::StrCat("/v1/logs?job=", source.job, "&instance=", source.instance,
                      "&tail=", flags.tail, "&follow=", flags.follow),
         [&code](const httplib::Response& response) { return (code = response.status) != 0; },
@@ -137,7 +137,7 @@ class LogReader {
           return pending.size() <= kMaxLogLine;
         });
     if (code == 200 && !pending.empty()) take_line(pending.size(), 0);
-    if (!result) return (*agent)->Failure(result.error());
+    if (!result) return agent->Failure(result.error());
     if (code == 200) return absl::OkStatus();
     pending.resize(std::min(pending.size(), pending.find('\n')));
     return code == 404 ? absl::NotFoundError(pending) : absl::UnavailableError(pending);
@@ -248,11 +248,10 @@ absl::Status PrintFormerLog(cli::Session& session, const FleetState& state,
                             const std::string& instance) {
   const std::vector<LogSource> sources = FormerSourcesOf(state, instance);
   if (sources.empty()) return NoSuchJob(instance);
-  const absl::StatusOr<Ticket> ticket = TakeLogTicket(session, sources.front().job);
-  if (!ticket.ok()) return ticket.status();
+  STELE_TRY_ASSIGN(const Ticket ticket, TakeLogTicket(session, sources.front().job));
   for (const LogSource& source : sources) {
     int64_t lines = 0;
-    if (LogReader(session, ticket->secret).Read(source, {}, lines).ok()) return absl::OkStatus();
+    if (LogReader(session, ticket.secret).Read(source, {}, lines).ok()) return absl::OkStatus();
   }
   return cli::Failure(cli::kExitError,
                       absl::StrCat("no host that is up has the output of ", Quoted(instance),
@@ -263,16 +262,14 @@ absl::Status PrintFormerLog(cli::Session& session, const FleetState& state,
 absl::Status RunLogs(const LogsFlags& flags, cli::Session& session, const Strings& arguments) {
   if (arguments.size() != 1) return BadArguments("give the name of one job or instance");
   const std::string& name = arguments[0];
-  absl::StatusOr<FleetState> state = LoadFleet(session);
-  if (!state.ok()) return state.status();
-  CheckProjectOfJobs(*state, {name}, Harm::kNone).IgnoreError();
-  const std::vector<LogSource> sources = LogSourcesOf(*state, name);
-  if (sources.empty() && !state->jobs.contains(name)) return PrintFormerLog(session, *state, name);
+  STELE_TRY_ASSIGN(FleetState state, LoadFleet(session));
+  CheckProjectOfJobs(state, {name}, Harm::kNone).IgnoreError();
+  const std::vector<LogSource> sources = LogSourcesOf(state, name);
+  if (sources.empty() && !state.jobs.contains(name)) return PrintFormerLog(session, state, name);
   const std::string job = sources.empty() ? name : sources.front().job;
-  const absl::StatusOr<Ticket> ticket = TakeLogTicket(session, job);
-  if (!ticket.ok()) return ticket.status();
-  const LogReader reader(session, ticket->secret);
-  if (flags.follow) return FollowLogs(reader, *ticket->lease, *std::move(state), name, flags);
+  STELE_TRY_ASSIGN(const Ticket ticket, TakeLogTicket(session, job));
+  const LogReader reader(session, ticket.secret);
+  if (flags.follow) return FollowLogs(reader, *ticket.lease, std::move(state), name, flags);
   if (sources.empty()) cli::Warn(name + " has no instance on a host that is up");
   return PrintLogs(reader, sources, flags);
 }

@@ -7,6 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "src/base/status_macros.h"
 #include "src/command/exit_status.h"
 #include "src/command/refusal.h"
 #include "src/fleet/model/host.h"
@@ -145,7 +146,7 @@ absl::Status CheckMayWrite(cli::Session& session, const Strings& keys, const Gra
 absl::Status CheckMayWait(cli::Session& session, const Strings& keys) {
   const Grants missing = cli::MissingGrants(CallerOf(session), {GrantToReadFleet()});
   if (missing.empty()) return absl::OkStatus();
-  if (absl::Status allowed = CheckMayWrite(session, keys, missing); !allowed.ok()) return allowed;
+  STELE_TRY(CheckMayWrite(session, keys, missing));
   return cli::WithGrantAdvice(
       absl::PermissionDeniedError(
           absl::StrCat("the change was not made, because waiting for it needs permission to read ",

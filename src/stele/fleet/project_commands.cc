@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/command/records/client_calls.h"
 #include "src/fleet/compose/installation.h"
 #include "src/fleet/model/deployment.h"
@@ -41,15 +42,14 @@ struct Reading {
 };
 
 absl::StatusOr<Reading> ReadFleetFor(cli::Session& session, const ComposeFile& file) {
-  const absl::StatusOr<client::Client*> client = session.client();
-  if (!client.ok()) return client.status();
+  STELE_TRY_ASSIGN(client::Client* const client, session.client());
   Reading reading;
-  absl::StatusOr<Changes> snapshot = ReadSnapshot(**client, kRoot);
+  absl::StatusOr<Changes> snapshot = ReadSnapshot(*client, kRoot);
   if (absl::IsPermissionDenied(snapshot.status())) {
     reading.limitation = absl::StrCat("that needs permission to read ", kRoot);
     snapshot = Changes();
     for (const JobRequest& job : file.jobs) {
-      absl::StatusOr<Entry> entry = ReadEntry(**client, JobKey(job.name));
+      absl::StatusOr<Entry> entry = ReadEntry(*client, JobKey(job.name));
       if (!entry.ok()) {
         Strings keys;
         for (const JobRequest& each : file.jobs) keys.push_back(JobKey(each.name));
@@ -109,8 +109,8 @@ class ApplyCommand {
     if (!file.ok()) return InvalidInput(file.status());
     project_.WarnOfOverride();
     for (const std::string& warning : file->warnings) cli::Warn(warning);
-    if (absl::Status read = ReadKey(options.environment); !read.ok()) return read;
-    if (absl::Status built = images_.Build(*file); !built.ok()) return built;
+    STELE_TRY(ReadKey(options.environment));
+    STELE_TRY(images_.Build(*file));
     absl::StatusOr<bool> is_written = false;
     while (is_written.ok() && !*is_written) is_written = Attempt(session, *file);
     if (!is_written.ok()) return is_written.status();
@@ -172,10 +172,7 @@ class ApplyCommand {
         }
         return cli::Failure(cli::kExitError, step.job + " was changed meanwhile; apply again");
       };
-      if (const auto written = ChangeJob(session, step.job, ChangeMode::kDetached, write);
-          !written.ok()) {
-        return written.status();
-      }
+      STELE_TRY(ChangeJob(session, step.job, ChangeMode::kDetached, write).status());
     }
     return absl::OkStatus();
   }
@@ -199,7 +196,7 @@ class ApplyCommand {
       return cli::Failure(cli::kExitError, absl::StrCat("--build needs permission to read ", kRoot,
                                                         ", and agents of release 0.4.0"));
     }
-    if (absl::Status pinned = images_.Pin(state, job); !pinned.ok()) return pinned;
+    STELE_TRY(images_.Pin(state, job));
     const auto unbuilt = file.unbuilt.find(service);
     const bool is_unbuilt = unbuilt != file.unbuilt.end();
     if (is_unbuilt && spec.image_id.empty() && !unbuilt->second) {
@@ -299,15 +296,14 @@ class ApplyCommand {
 
   // False if somebody else changed the project meanwhile.
   absl::StatusOr<bool> Attempt(cli::Session& session, const ComposeFile& file) {
-    const absl::StatusOr<Reading> reading = ReadFleetFor(session, file);
-    if (!reading.ok()) return reading.status();
-    const FleetState& state = reading->state;
+    STELE_TRY_ASSIGN(const Reading reading, ReadFleetFor(session, file));
+    const FleetState& state = reading.state;
     const auto may_write = [&session](const std::string& job) {
       return MayWrite(session, JobKey(job));
     };
     absl::StatusOr<Installation> installation =
-        reading->limitation.empty() ? Install(file, state, prunes_, may_write)
-                                    : InstallPlainly(file, state, reading->limitation);
+        reading.limitation.empty() ? Install(file, state, prunes_, may_write)
+                                   : InstallPlainly(file, state, reading.limitation);
     if (!installation.ok()) {
       return cli::Failure(cli::kExitError, Printable(std::string(installation.status().message())));
     }
@@ -316,20 +312,18 @@ class ApplyCommand {
     request_ = {.project = file.project, .removed = prunes_ ? installation_.orphans : Strings()};
     for (size_t i = 0; i < installation_.jobs.size(); ++i) {
       JobRequest& request = installation_.jobs[i];
-      absl::Status pinned = PinImage(file, file.jobs[i].name, state, request);
-      if (!pinned.ok()) return pinned;
-      absl::StatusOr<JobChange> change = ChangeOf(request, state);
-      if (!change.ok()) return change.status();
-      if (!deploy_.dry_run && HasPushedImage(session, state, change->after)) {
-        change->after = Restart(change->after);
+      STELE_TRY(PinImage(file, file.jobs[i].name, state, request));
+      STELE_TRY_ASSIGN(JobChange change, ChangeOf(request, state));
+      if (!deploy_.dry_run && HasPushedImage(session, state, change.after)) {
+        change.after = Restart(change.after);
         request_.restarted.push_back(request.name);
       }
-      changes_.push_back(*std::move(change));
+      changes_.push_back(std::move(change));
     }
     if (!std::exchange(has_imported_, true)) {
-      if (absl::Status sent = Send(session, file, state); !sent.ok()) return sent;
+      STELE_TRY(Send(session, file, state));
     }
-    return Commit(session, *reading);
+    return Commit(session, reading);
   }
 
   // The records that the user must be able to write if the release is not stored.
@@ -369,7 +363,7 @@ class ApplyCommand {
     const std::vector<Transaction> chain = AllAtOnce(state, *project.release);
     const Strings keys = ChangedJobKeys();
     if (!keys.empty() && !deploy_.wait.detach) {
-      if (absl::Status may = CheckMayWait(session, keys); !may.ok()) return may;
+      STELE_TRY(CheckMayWait(session, keys));
     }
     const bool drives = runner_ && !deploy_.wait.detach && CheckMayWrite(session, keys).ok();
     if (runner_ && !chain.empty()) {
@@ -451,7 +445,7 @@ absl::Status DeleteProject(cli::Session& session, const FleetState& state,
   for (const auto& [id, saved] : state.projects.at(name).saved) {
     keys.push_back(SavedJobKey(name, id));
   }
-  if (absl::Status deleted = DeleteKeys(session, keys); !deleted.ok()) return deleted;
+  STELE_TRY(DeleteKeys(session, keys));
   // The release may have created a job meanwhile.
   absl::StatusOr<FleetState> later = LoadFleet(session);
   if (!later.ok() || later->projects.contains(name)) return later.status();
@@ -467,10 +461,9 @@ cli::Runner PrepareFleetDown(cli::FlagSet& flags) {
     if (!arguments.empty()) return BadArguments("give the project with -p, or its file with -f");
     const absl::StatusOr<std::string> name = ReadProjectName(project->Options());
     if (!name.ok()) return InvalidInput(name.status());
-    const absl::StatusOr<FleetState> state = LoadFleet(session);
-    if (!state.ok()) return state.status();
-    const Strings jobs = JobsOfProject(*state, *name);
-    const StoredProject* stored = ProjectNamed(*state, *name);
+    STELE_TRY_ASSIGN(const FleetState state, LoadFleet(session));
+    const Strings jobs = JobsOfProject(state, *name);
+    const StoredProject* stored = ProjectNamed(state, *name);
     if (jobs.empty() && stored == nullptr) {
       return cli::Failure(
           cli::kExitError,
@@ -478,9 +471,7 @@ cli::Runner PrepareFleetDown(cli::FlagSet& flags) {
                        " has no jobs; `stele fleet ps -w json` shows each job's project"));
     }
     if (!deploy->dry_run) {
-      if (absl::Status deleted = DeleteProject(session, *state, *name); !deleted.ok()) {
-        return deleted;
-      }
+      STELE_TRY(DeleteProject(session, state, *name));
     }
     PrintStopped(jobs, deploy->dry_run);
     return deploy->dry_run ? absl::OkStatus() : Await(session, deploy->wait, StopJudges(jobs));

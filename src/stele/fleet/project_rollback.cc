@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/fleet/health/release_report.h"
 #include "src/fleet/images/copies.h"
 #include "src/fleet/model/keys.h"
@@ -56,7 +57,7 @@ absl::StatusOr<RollbackReport> ReviewRollback(const FleetState& state,
           absl::StrCat("what the one-time task ", step.job, " has done is not undone"));
     }
     if (work.empty() || old == nullptr) continue;
-    if (absl::Status possible = CheckCanReturn(state, *old); !possible.ok()) return possible;
+    STELE_TRY(CheckCanReturn(state, *old));
     JobChange& change = report.changes.emplace_back(JobChange{std::nullopt, *old});
     if (job == nullptr) continue;
     change.before = *job;
@@ -79,31 +80,28 @@ absl::StatusOr<RollbackReport> ReviewRollback(const FleetState& state,
 absl::Status RollBackProject(cli::Session& session, const std::string& name,
                              const DeployFlags& flags) {
   while (true) {
-    const absl::StatusOr<FleetState> state = LoadFleet(session);
-    if (!state.ok()) return state.status();
-    const absl::StatusOr<StoredProject> project = BeginRollback(*state, name);
+    STELE_TRY_ASSIGN(const FleetState state, LoadFleet(session));
+    const absl::StatusOr<StoredProject> project = BeginRollback(state, name);
     if (!project.ok()) {
       return cli::Failure(cli::kExitError, Printable(std::string(project.status().message())));
     }
-    const absl::StatusOr<RollbackReport> report = ReviewRollback(*state, *project);
-    if (!report.ok()) return report.status();
-    ReleaseRunner runner(session, *state, name, *project);
+    STELE_TRY_ASSIGN(const RollbackReport report, ReviewRollback(state, *project));
+    ReleaseRunner runner(session, state, name, *project);
     if (!flags.dry_run) {
       if (!runner.obstacle().empty()) {
         const std::string message = "cannot roll a project back: " + runner.obstacle();
         return cli::WithMissingGrants(absl::PermissionDeniedError(message), CallerOf(session),
                                       GrantsToWrite({ReleaseKey(name)}));
       }
-      const absl::StatusOr<bool> is_committed = runner.Commit();
-      if (!is_committed.ok()) return is_committed.status();
-      if (!*is_committed) continue;
+      STELE_TRY_ASSIGN(const bool is_committed, runner.Commit());
+      if (!is_committed) continue;
     }
-    for (const std::string& warning : report->warnings) cli::Warn(warning);
-    for (const JobChange& change : report->changes) PrintChange(change, flags);
-    PrintStopped(report->stopped, flags.dry_run);
+    for (const std::string& warning : report.warnings) cli::Warn(warning);
+    for (const JobChange& change : report.changes) PrintChange(change, flags);
+    PrintStopped(report.stopped, flags.dry_run);
     runner.PrintSteps();
     if (flags.dry_run) return absl::OkStatus();
-    return ConcludeJobs(session, flags.wait, runner.Await(flags.wait), report->changes);
+    return ConcludeJobs(session, flags.wait, runner.Await(flags.wait), report.changes);
   }
 }
 
@@ -124,10 +122,9 @@ absl::StatusOr<bool> WithdrawFromRelease(cli::Session& session, const FleetState
   }
   if (step->state == ReleaseStep::State::kWaiting && !release.GoesBack() && !dry_run) {
     step->state = ReleaseStep::State::kWithdrawn;
-    const absl::StatusOr<bool> is_written =
-        CommitChain(session, {ReleaseChange(project_name, *project, release)});
-    if (!is_written.ok()) return is_written.status();
-    if (!*is_written) return cli::Failure(cli::kExitError, "the release has moved on; try again");
+    STELE_TRY_ASSIGN(const bool is_written,
+                     CommitChain(session, {ReleaseChange(project_name, *project, release)}));
+    if (!is_written) return cli::Failure(cli::kExitError, "the release has moved on; try again");
   }
   cli::Warn(absl::StrCat(name, " already has its version from before release ", release.number,
                          ", and keeps it"));

@@ -2,6 +2,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/columns.h"
 #include "src/fleet/health/assessment.h"
 #include "src/fleet/health/release_report.h"
@@ -165,12 +166,11 @@ void AddInstanceRows(const std::string& name, const JobOverview& overview,
 }
 
 absl::Status RunPs(cli::Session& session, const Strings& names) {
-  const absl::StatusOr<ReadableFleet> fleet = LoadReadableFleet(session, kJobsPrefix);
-  if (!fleet.ok()) return fleet.status();
+  STELE_TRY_ASSIGN(const ReadableFleet fleet, LoadReadableFleet(session, kJobsPrefix));
   const absl::Time now = absl::Now();
-  const std::map<std::string, JobOverview> overviews = ListedJobs(*fleet, now);
+  const std::map<std::string, JobOverview> overviews = ListedJobs(fleet, now);
   for (const std::string& name : names) {
-    if (!fleet->HasKey(JobKey(name))) return MayNotReadFleet();
+    if (!fleet.HasKey(JobKey(name))) return MayNotReadFleet();
     if (!overviews.contains(name)) return NoSuchJob(name);
   }
   std::vector<Strings> jobs = {{"JOB", "STATE", "READY", "VERSION", "IMAGE", "ENDS", "MESSAGE"}};
@@ -179,12 +179,12 @@ absl::Status RunPs(cli::Session& session, const Strings& names) {
   Json json = {{"jobs", Json::array()}};
   for (const auto& [name, overview] : overviews) {
     if (!names.empty() && std::ranges::count(names, name) == 0) continue;
-    jobs.push_back(JobRow(name, overview, KnowsInstances(*fleet), now));
+    jobs.push_back(JobRow(name, overview, KnowsInstances(fleet), now));
     AddInstanceRows(name, overview, instances);
-    json["jobs"].push_back(JobJson(*fleet, name, overview, now));
+    json["jobs"].push_back(JobJson(fleet, name, overview, now));
   }
-  if (const Json releases = ReleasesJson(*fleet); !releases.empty()) json["releases"] = releases;
-  absl::Status printed = PrintFleetListing(session, *fleet, jobs, json);
+  if (const Json releases = ReleasesJson(fleet); !releases.empty()) json["releases"] = releases;
+  absl::Status printed = PrintFleetListing(session, fleet, jobs, json);
   if (printed.ok() && session.format() != cli::Format::kJson && instances.size() > 1) {
     cli::Session::Write("\n" + text::Columns(instances));
   }

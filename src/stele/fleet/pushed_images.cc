@@ -4,6 +4,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/fleet/model/log_ticket.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/transfer/agent_client.h"
@@ -13,16 +14,15 @@ namespace {
 
 absl::StatusOr<bool> DiffersOn(cli::Session& session, const FleetState& state, const Job& job,
                                const Host& host) {
-  const auto ticket = TakeTicket(session, job.name, LogTicketKey, "", "checking an image");
-  if (!ticket.ok()) return ticket.status();
-  const auto agent =
-      AgentClient::For(UrlOfAgent(state, host.name), session.flags(), ticket->secret);
-  if (!agent.ok()) return agent.status();
+  STELE_TRY_ASSIGN(const auto ticket,
+                   TakeTicket(session, job.name, LogTicketKey, "", "checking an image"));
+  STELE_TRY_ASSIGN(const auto agent,
+                   AgentClient::For(UrlOfAgent(state, host.name), session.flags(), ticket.secret));
   PrintStep(absl::StrCat(job.name, ": pulling ", job.current.spec.container.image));
-  (*agent)->DetectDeadHost();
-  (*agent)->http().set_read_timeout(15L * 60);
-  const httplib::Result result = (*agent)->http().Get("/v1/image?job=" + job.name);
-  if (!result) return (*agent)->Failure(result.error());
+  agent->DetectDeadHost();
+  agent->http().set_read_timeout(15L * 60);
+  const httplib::Result result = agent->http().Get("/v1/image?job=" + job.name);
+  if (!result) return agent->Failure(result.error());
   if (result->status == 404) return absl::UnimplementedError("the agent is too old");
   const absl::string_view answer = absl::StripAsciiWhitespace(result->body);
   if (result->status != 200) return absl::UnavailableError(answer);

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/client/boot_time.h"
 #include "src/command/exit_status.h"
 #include "src/command/records/client_calls.h"
@@ -105,7 +106,7 @@ absl::Status CheckReachable(cli::Session& session, FleetState state, const Strin
   Findings broken = FindingsWith(Impact::kBroken, state, jobs);
   // A fault must show twice, because a host may have been changing its rules.
   for (int test = 1; !HostsToHear(state, jobs, INT64_MAX).empty(); ++test) {
-    if (absl::Status tested = TestNetwork(session, jobs, state); !tested.ok()) return tested;
+    STELE_TRY(TestNetwork(session, jobs, state));
     broken = FindingsWith(Impact::kBroken, state, jobs);
     const bool is_certain = std::ranges::any_of(broken, &Finding::is_problem) || patience.IsOver();
     if (broken.empty() || (test > 1 && is_certain)) break;

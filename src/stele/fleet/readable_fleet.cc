@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "src/base/status_macros.h"
 #include "src/command/grants.h"
 #include "src/command/listing.h"
 #include "src/command/own_grants.h"
@@ -31,26 +32,24 @@ bool ReadRanges::HasAny(const std::string& prefix) const {
 
 absl::StatusOr<ReadableRecords> ReadReadable(const client::Caller& caller,
                                              const std::string& prefix) {
-  absl::StatusOr<service::VisibleKeys> visible = service::ReadVisible(caller, prefix);
-  if (!visible.ok()) return visible.status();
-  return ReadableRecords{std::move(visible->keys), {std::move(visible->ranges)}};
+  STELE_TRY_ASSIGN(service::VisibleKeys visible, service::ReadVisible(caller, prefix));
+  return ReadableRecords{std::move(visible.keys), {std::move(visible.ranges)}};
 }
 
 bool ReadableFleet::is_whole() const { return HasAll(kRoot); }
 
 absl::StatusOr<ReadableFleet> ReadReadableFleet(const client::Caller& caller,
                                                 const std::string& listed) {
-  const absl::StatusOr<ReadableRecords> readable = ReadReadable(caller, kRoot);
-  if (!readable.ok()) return readable.status();
-  if (!readable->read.HasAny(listed)) return cli::DeniedError();
-  ReadableFleet fleet = {readable->read, {}, {}};
-  fleet.warnings = fleet.state.Apply(readable->records);
+  STELE_TRY_ASSIGN(const ReadableRecords readable, ReadReadable(caller, kRoot));
+  if (!readable.read.HasAny(listed)) return cli::DeniedError();
+  ReadableFleet fleet = {readable.read, {}, {}};
+  fleet.warnings = fleet.state.Apply(readable.records);
   MaskMessages(fleet.state);
   return fleet;
 }
 
 absl::StatusOr<ReadableFleet> LoadReadableFleet(cli::Session& session, const std::string& listed) {
-  if (const auto client = session.client(); !client.ok()) return client.status();
+  STELE_TRY(session.client().status());
   absl::StatusOr<ReadableFleet> fleet = ReadReadableFleet(CallerOf(session), listed);
   if (!fleet.ok()) return cli::CallFailure(session, fleet.status());
   for (const std::string& warning : fleet->warnings) cli::Warn(warning);

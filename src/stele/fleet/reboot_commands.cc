@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "src/base/status_macros.h"
 #include "src/client/boot_time.h"
 #include "src/command/exit_status.h"
 #include "src/command/listing.h"
@@ -143,7 +144,7 @@ absl::Status Lock(const Invocation& call) {
   Claim claim = call.flags.claim;
   claim.id = call.arguments[0];
   if (claim.id == OwnHostName() && claim.addresses.empty()) claim.addresses = OwnAddresses();
-  if (absl::Status acquired = Acquire(call, claim); !acquired.ok()) return acquired;
+  STELE_TRY(Acquire(call, claim));
   PrintNotice(absl::StrCat(claim.id, " holds the lock of group ", call.flags.group));
   cli::PrintResult("", {{"group", call.flags.group}, {"id", claim.id}, {"result", "locked"}});
   return absl::OkStatus();
@@ -210,7 +211,7 @@ absl::Status RunLocked(const Invocation& call) {
   Claim claim = call.flags.claim;
   if (claim.id.empty()) claim.id = OwnHostName();
   if (claim.addresses.empty()) claim.addresses = OwnAddresses();
-  if (absl::Status acquired = Acquire(call, claim); !acquired.ok()) return acquired;
+  STELE_TRY(Acquire(call, claim));
   supervisor::Options options = call.flags.program;
   options.command = call.arguments;
   const auto outcome = supervisor::Supervisor(options, call.wakeups, nullptr).Run();
@@ -247,7 +248,7 @@ absl::Status Serve(const Invocation& call) {
   const auto server = FleetLockServer::Start(call.lock, std::move(options));
   if (!server.ok()) return cli::Failure(cli::kExitError, std::string(server.status().message()));
   // Without the grant, it could only answer every host with an error.
-  if (absl::Status may = CheckMayWrite(call.session, {kLockKey}); !may.ok()) return may;
+  STELE_TRY(CheckMayWrite(call.session, {kLockKey}));
   PrintNotice("Serving FleetLock at " + (*server)->url());
   cli::PrintResult("", {{"url", (*server)->url()}});
   call.wakeups.WaitForStop(absl::InfiniteDuration());
@@ -306,9 +307,8 @@ std::function<cli::Runner(cli::FlagSet&)> Prepare(void (*add_flags)(cli::FlagSet
     return [=](cli::Session& session, const Strings& arguments) {
       if (signals == Signals::kHandled) supervisor::Wakeups::BlockStopSignals();
       const supervisor::Wakeups wakeups;
-      const auto client = session.client();
-      if (!client.ok()) return client.status();
-      const RebootLock lock(**client,
+      STELE_TRY_ASSIGN(const auto client, session.client());
+      const RebootLock lock(*client,
                             [&session](const std::string& url) { return session.ClientOf(url); });
       return run({*flags, session, arguments, lock, wakeups});
     };

@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/command/refusal.h"
 #include "src/fleet/health/release_report.h"
 #include "src/fleet/model/keys.h"
@@ -69,10 +70,9 @@ absl::StatusOr<bool> ReleaseRunner::Advance(const FleetState& state) {
   if (release == *project_.release && change.writes.empty()) return false;
   if (obstacle_.empty()) change.Append(ReleaseChange(name_, project_, release));
   if (!change.writes.empty()) {
-    const absl::StatusOr<Outcome> outcome = CommitFor(session_, change);
-    if (!outcome.ok()) return outcome.status();
-    if (!outcome->succeeded) return true;
-    written_revision_ = outcome->revision;
+    STELE_TRY_ASSIGN(const Outcome outcome, CommitFor(session_, change));
+    if (!outcome.succeeded) return true;
+    written_revision_ = outcome.revision;
   }
   project_.release = std::move(release);
   return true;

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "src/base/pem_text.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/text_file.h"
 #include "src/client/boot_time.h"
 #include "src/command/exit_status.h"
@@ -42,9 +43,8 @@ absl::Status ChangeTlsRecords(cli::Session& session, std::vector<Write> writes,
         absl::StrCat("permission denied: this needs permission to write ", kTlsPrefix));
   }
   for (const Write& write : writes) {
-    const absl::StatusOr<Outcome> outcome = CommitFor(session, {{}, {write}});
-    if (!outcome.ok()) return outcome.status();
-    json["revision"] = outcome->revision;
+    STELE_TRY_ASSIGN(const Outcome outcome, CommitFor(session, {{}, {write}}));
+    json["revision"] = outcome.revision;
   }
   cli::PrintResult(text, json);
   return absl::OkStatus();
@@ -138,9 +138,8 @@ struct EnableFlags {
     if (!acme.empty() && acme != settings.acme) settings.acme_ca.clear();
     if (!acme.empty()) settings.acme = acme == "none" ? "" : acme;
     if (!acme_ca.empty()) {
-      const absl::StatusOr<std::string> text = ReadPemFile("--acme-ca", acme_ca);
-      if (!text.ok()) return text.status();
-      settings.acme_ca = server::CanonicalPem(*text);
+      STELE_TRY_ASSIGN(const std::string text, ReadPemFile("--acme-ca", acme_ca));
+      settings.acme_ca = server::CanonicalPem(text);
       if (settings.acme_ca.find("CERTIFICATE") == std::string::npos ||
           settings.acme_ca.find("PRIVATE KEY") != std::string::npos) {
         return BadArguments("--acme-ca needs a file with certificates in PEM, and no key");
@@ -202,10 +201,9 @@ absl::Status RunDisable(const WaitFlags& flags, cli::Session& session, const Fle
   for (const auto& [domain, certificate] : state.tls.certificates) {
     if (!certificate.acme.empty()) writes.push_back({kCertificatesPrefix + domain, std::nullopt});
   }
-  absl::Status status =
-      ChangeTlsRecords(session, writes, "The settings and the ordered certificates are removed.\n",
-                       {{"result", "disabled"}});
-  if (!status.ok()) return status;
+  STELE_TRY(ChangeTlsRecords(session, writes,
+                             "The settings and the ordered certificates are removed.\n",
+                             {{"result", "disabled"}}));
   return AwaitCertificates(session, flags, [](const DomainState&) { return true; });
 }
 
@@ -246,20 +244,18 @@ struct AddFlags {
   absl::StatusOr<SecretKey> ReadSecret(const FleetState& state) const {
     const char* variable = std::getenv("STELE_SECRET_KEY");  // NOLINT(concurrency-mt-unsafe)
     const std::string path = secret_key.empty() && variable != nullptr ? variable : secret_key;
-    const absl::StatusOr<std::string> key_id = CommonKeyId(state);
-    if (!key_id.ok()) return key_id.status();
+    STELE_TRY_ASSIGN(const std::string key_id, CommonKeyId(state));
     if (path.empty()) return BadArguments("give the agents' secret key with --secret-key");
     absl::StatusOr<SecretKey> secret = SecretKey::Read(path);
     if (!secret.ok()) return BadArguments(secret.status().message());
-    if (secret->id() != *key_id) return TlsFailure(path + " is not the secret key of the agents");
+    if (secret->id() != key_id) return TlsFailure(path + " is not the secret key of the agents");
     return secret;
   }
 };
 
 absl::Status RunAdd(const AddFlags& flags, cli::Session& session, const FleetState& state,
                     const Strings& arguments) {
-  const absl::StatusOr<Strings> names = DomainNames(arguments);
-  if (!names.ok()) return names.status();
+  STELE_TRY_ASSIGN(const Strings names, DomainNames(arguments));
   if (flags.certificate.empty()) return BadArguments("give the certificate with --cert-file");
   const absl::StatusOr<std::string> chain = ReadPemFile("--cert-file", flags.certificate);
   const absl::StatusOr<std::string> key =
@@ -273,7 +269,7 @@ absl::Status RunAdd(const AddFlags& flags, cli::Session& session, const FleetSta
   std::string lines;
   bool is_trusted = false;
   absl::Time expires;
-  for (const std::string& name : *names) {
+  for (const std::string& name : names) {
     const absl::StatusOr<Certificate> sealed =
         tls::SealCertificate(*chain, *key, name, *secret, &is_trusted);
     if (!sealed.ok()) {
@@ -289,50 +285,46 @@ absl::Status RunAdd(const AddFlags& flags, cli::Session& session, const FleetSta
     writes.push_back({kCertificatesPrefix + name, Encode(*sealed)});
     absl::StrAppend(&lines, name, " has your certificate, which expires at ", until, "\n");
   }
-  absl::Status written =
+  STELE_TRY(
       ChangeTlsRecords(session, writes, lines,
-                       {{"result", "added"}, {"domains", *names}, {"expires", ToJson(expires)}});
-  if (!written.ok()) return written;
+                       {{"result", "added"}, {"domains", names}, {"expires", ToJson(expires)}}));
   if (!is_trusted) {
     cli::Warn(
         "this machine's CAs do not verify it. Unless its CA is private, clients will refuse it; "
         "add the file that has the intermediate CAs too, often fullchain.pem");
   }
-  return AwaitNames(session, flags.wait, *names);
+  return AwaitNames(session, flags.wait, names);
 }
 
 absl::Status RunTlsRemove(const WaitFlags& flags, cli::Session& session, const FleetState& state,
                           const Strings& arguments) {
-  const absl::StatusOr<Strings> names = DomainNames(arguments);
-  if (!names.ok()) return names.status();
+  STELE_TRY_ASSIGN(const Strings names, DomainNames(arguments));
   std::vector<Write> writes;
   std::string lines;
-  for (const std::string& name : *names) {
+  for (const std::string& name : names) {
     if (state.tls.RevisionOf(kCertificatesPrefix + name) == 0) {
       return TlsFailure("there is no certificate under the name " + name);
     }
     writes.push_back({kCertificatesPrefix + name, std::nullopt});
     lines += name + ": the certificate is removed\n";
   }
-  const absl::Status status =
-      ChangeTlsRecords(session, writes, lines, {{"result", "removed"}, {"domains", *names}});
-  return status.ok() ? AwaitNames(session, flags, *names) : status;
+  STELE_TRY(ChangeTlsRecords(session, writes, lines, {{"result", "removed"}, {"domains", names}}));
+  return AwaitNames(session, flags, names);
 }
 
 absl::Status RunRetry(const WaitFlags& flags, cli::Session& session, const FleetState& state,
                       const Strings& arguments) {
-  const absl::StatusOr<Strings> names = DomainNames(arguments);
-  if (!names.ok()) return names.status();
+  STELE_TRY_ASSIGN(const Strings names, DomainNames(arguments));
   const std::vector<DomainState> domains = DomainStates(state, absl::Now());
-  for (const std::string& name : *names) {
+  for (const std::string& name : names) {
     const auto domain = std::ranges::find(domains, name, &DomainState::name);
     if (domain == domains.end() || domain->state == "http" || domain->state == "passed") {
       return TlsFailure("no certificate is ordered for " + name + "; see `stele fleet domains`");
     }
   }
-  absl::Status status = ChangeTlsRecords(session, RetriesOf(state, *names), "",
-                                         {{"result", "retried"}, {"domains", *names}});
-  return status.ok() ? AwaitNames(session, flags, *names) : status;
+  STELE_TRY(ChangeTlsRecords(session, RetriesOf(state, names), "",
+                             {{"result", "retried"}, {"domains", names}}));
+  return AwaitNames(session, flags, names);
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/columns.h"
 #include "src/base/text/time_text.h"
 #include "src/command/exit_status.h"
@@ -58,30 +59,27 @@ std::string Hint(const GroupView& group, const std::string& command) {
 
 // It has the hosts whose reports the user may read. Only a list may use it if it is partial.
 absl::StatusOr<GroupView> LoadGroup(const client::Caller& caller, const std::string& name) {
-  const absl::StatusOr<Entry> entry = ReadEntry(*caller.client, RolloutKey(name));
-  if (!entry.ok()) return entry.status();
-  const absl::StatusOr<ReadableRecords> reports = ReadReadable(caller, kReportsPrefix);
-  if (!reports.ok()) return reports.status();
-  const absl::StatusOr<ReadableRecords> agents = ReadReadable(caller, kHostsPrefix);
-  if (!agents.ok()) return agents.status();
-  GroupView group = {.name = name, .revision = entry->mod_revision};
-  group.is_partial = !reports->read.HasAll(kReportsPrefix) || !agents->read.HasAll(kHostsPrefix);
+  STELE_TRY_ASSIGN(const Entry entry, ReadEntry(*caller.client, RolloutKey(name)));
+  STELE_TRY_ASSIGN(const ReadableRecords reports, ReadReadable(caller, kReportsPrefix));
+  STELE_TRY_ASSIGN(const ReadableRecords agents, ReadReadable(caller, kHostsPrefix));
+  GroupView group = {.name = name, .revision = entry.mod_revision};
+  group.is_partial = !reports.read.HasAll(kReportsPrefix) || !agents.read.HasAll(kHostsPrefix);
   const auto is_sound = [&group](const std::string& key, const absl::Status& status) {
     if (!status.ok()) {
       group.warnings.push_back(MalformedMessage(key, std::string(status.message())));
     }
     return status.ok();
   };
-  if (entry->value) {
-    const absl::StatusOr<Rollout> rollout = DecodeRollout(*entry->value);
-    if (is_sound(entry->key, rollout.status())) {
+  if (entry.value) {
+    const absl::StatusOr<Rollout> rollout = DecodeRollout(*entry.value);
+    if (is_sound(entry.key, rollout.status())) {
       group.rollout = *rollout;
       for (const Turn& turn : rollout->turns) {
-        if (reports->read.HasKey(HostReportKey(turn.host))) group.hosts[turn.host];
+        if (reports.read.HasKey(HostReportKey(turn.host))) group.hosts[turn.host];
       }
     }
   }
-  for (const Entry& each : reports->records.entries) {
+  for (const Entry& each : reports.records.entries) {
     const absl::StatusOr<HostReport> report = DecodeHostReport(each.value.value_or(""));
     if (is_sound(each.key, report.status()) && report->group == name) {
       group.hosts[each.key.substr(sizeof(kReportsPrefix) - 1)].report = *report;
@@ -89,8 +87,8 @@ absl::StatusOr<GroupView> LoadGroup(const client::Caller& caller, const std::str
   }
   for (auto& [host, sighting] : group.hosts) {
     sighting.is_up =
-        std::ranges::binary_search(agents->records.entries, HostKey(host), {}, &Entry::key);
-    if (!agents->read.HasKey(HostKey(host))) group.unseen.insert(host);
+        std::ranges::binary_search(agents.records.entries, HostKey(host), {}, &Entry::key);
+    if (!agents.read.HasKey(HostKey(host))) group.unseen.insert(host);
   }
   // No agent may be left to record that the rollout has halted.
   if (group.rollout && !group.is_partial) {
@@ -109,15 +107,14 @@ absl::StatusOr<GroupView> ChangeRollout(
     if (!group.ok()) return cli::CallFailure(session, group.status());
     if (group->is_partial) return cli::DeniedError();
     for (const std::string& warning : group->warnings) cli::Warn(warning);
-    const absl::StatusOr<Rollout> next = change(*group);
-    if (!next.ok()) return next.status();
+    STELE_TRY_ASSIGN(const Rollout next, change(*group));
     const std::string key = RolloutKey(name);
-    const absl::StatusOr<Outcome> outcome = CommitFor(
-        session, {{{key, Guard::Field::kModRevision, group->revision}}, {{key, Encode(*next)}}});
-    if (!outcome.ok()) return outcome.status();
-    group->rollout = *next;
-    group->revision = outcome->revision;
-    if (outcome->succeeded) return group;
+    STELE_TRY_ASSIGN(const Outcome outcome,
+                     CommitFor(session, {{{key, Guard::Field::kModRevision, group->revision}},
+                                         {{key, Encode(next)}}}));
+    group->rollout = next;
+    group->revision = outcome.revision;
+    if (outcome.succeeded) return group;
   }
 }
 
@@ -235,7 +232,7 @@ absl::Status StartRollout(cli::Session& session, const UpdateFlags& flags) {
   if (flags.canaries < 0) return BadArguments("--canary must be 0 or more");
   rollout.id = absl::FormatTime("%Y%m%dT%H%M%E6S", absl::Now(), absl::UTCTimeZone());
   if (absl::Status valid = Validate(rollout); !valid.ok()) return BadArguments(valid.message());
-  if (absl::Status checked = CheckLockGroup(session, flags); !checked.ok()) return checked;
+  STELE_TRY(CheckLockGroup(session, flags));
   const auto started =
       ChangeRollout(session, flags.group, [&](const GroupView& group) -> absl::StatusOr<Rollout> {
         if (group.rollout &&
@@ -271,7 +268,7 @@ absl::Status ResultOf(const GroupView& group) {
 
 absl::Status ShowRollout(cli::Session& session, const UpdateFlags& flags) {
   for (const cli::Format format : {cli::Format::kFields, cli::Format::kProtobuf}) {
-    if (absl::Status refused = session.Refuse(format); !refused.ok()) return refused;
+    STELE_TRY(session.Refuse(format));
   }
   const bool as_json = session.format() == cli::Format::kJson;
   std::string shown;
@@ -384,18 +381,17 @@ std::vector<cli::Command> UpdateCommandList() {
 }  // namespace update
 
 absl::StatusOr<Json> RolloutsJson(const client::Caller& caller) {
-  const absl::StatusOr<ReadableRecords> rollouts = ReadReadable(caller, update::kRolloutsPrefix);
-  if (!rollouts.ok()) return rollouts.status();
+  STELE_TRY_ASSIGN(const ReadableRecords rollouts, ReadReadable(caller, update::kRolloutsPrefix));
   Json list = Json::array();
-  for (const Entry& entry : rollouts->records.entries) {
-    const auto group =
-        update::LoadGroup(caller, entry.key.substr(sizeof(update::kRolloutsPrefix) - 1));
-    if (!group.ok()) return group.status();
-    if (!group->rollout) continue;
+  for (const Entry& entry : rollouts.records.entries) {
+    STELE_TRY_ASSIGN(
+        const auto group,
+        update::LoadGroup(caller, entry.key.substr(sizeof(update::kRolloutsPrefix) - 1)));
+    if (!group.rollout) continue;
     std::vector<Strings> rows;
     list.push_back(update::DescribeGroup(
-        *group, [](absl::Time time) { return text::TimeText(time); }, rows));
-    list.back()["headline"] = update::Headline(*group);
+        group, [](absl::Time time) { return text::TimeText(time); }, rows));
+    list.back()["headline"] = update::Headline(group);
   }
   return list;
 }

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/client/boot_time.h"
 #include "src/command/result.h"
 #include "src/fleet/model/data.h"
@@ -102,19 +103,18 @@ class CopyReport {
 
 absl::Status RunRelease(const VolumeFlags& flags, cli::Session& session, const FleetState& state,
                         const Strings& names) {
-  const auto copies = ChosenCopies(state, names, flags.host);
-  if (!copies.ok()) return copies.status();
+  STELE_TRY_ASSIGN(const auto copies, ChosenCopies(state, names, flags.host));
   Transaction transaction;
-  for (const StoredVolume& copy : *copies) {
+  for (const StoredVolume& copy : copies) {
     Volume released = copy.volume;
     released.released = true;
     released.pending = false;
     if (!copy.volume.released) NoteCause(state, "`volumes release`", released);
     AddChange(copy, released, transaction);
   }
-  if (absl::Status written = CommitVolumes(session, transaction); !written.ok()) return written;
+  STELE_TRY(CommitVolumes(session, transaction));
   CopyReport report;
-  for (const StoredVolume& copy : *copies) {
+  for (const StoredVolume& copy : copies) {
     report.Add(
         copy.volume, "released",
         absl::StrCat("is released: its jobs may start empty on another host. The data stays, and `",
@@ -127,8 +127,7 @@ absl::Status RunRelease(const VolumeFlags& flags, cli::Session& session, const F
 // The slots of the other copies go to the chosen one, unless each copy has slots of its own.
 absl::Status AddUse(const VolumeFlags& flags, const FleetState& state, const std::string& name,
                     Transaction& transaction) {
-  const auto copies = CopiesNamed(state, {name});
-  if (!copies.ok()) return copies.status();
+  STELE_TRY_ASSIGN(const auto copies, CopiesNamed(state, {name}));
   const auto known = state.volumes.find({name, flags.host});
   if (known == state.volumes.end() && !flags.is_confirmed) {
     return cli::Failure(cli::kExitError,
@@ -136,7 +135,7 @@ absl::Status AddUse(const VolumeFlags& flags, const FleetState& state, const std
                                                "; if you have copied the data there, add --yes")));
   }
   StoredVolume chosen =
-      known != state.volumes.end() ? known->second : StoredVolume{copies->front().volume};
+      known != state.volumes.end() ? known->second : StoredVolume{copies.front().volume};
   if (known == state.volumes.end()) {
     if (!state.hosts.contains(flags.host)) {
       return BadArguments("there is no host " + Quoted(flags.host));
@@ -160,10 +159,10 @@ absl::Status AddUse(const VolumeFlags& flags, const FleetState& state, const std
         const Job& job = *state.jobs.at(each).job;
         return job.global || job.current.spec.container.disposable;
       });
-  const auto in_force = std::ranges::count_if(*copies, [&](const StoredVolume& copy) {
+  const auto in_force = std::ranges::count_if(copies, [&](const StoredVolume& copy) {
     return !copy.volume.released && !copy.volume.users.empty() && copy.volume.host != flags.host;
   });
-  for (const StoredVolume& copy : *copies) {
+  for (const StoredVolume& copy : copies) {
     Volume other = copy.volume;
     const bool has_same_slot =
         std::ranges::find_first_of(other.users, chosen.volume.users) != other.users.end();
@@ -209,40 +208,36 @@ std::string ReplacedVolumeOf(const FleetState& state, const std::string& name) {
 // aside.
 absl::Status UseReplaced(const std::string& host, cli::Session& session, const FleetState& state,
                          const Strings& names) {
-  const auto kept = ChosenCopies(state, names, host);
-  if (!kept.ok()) return kept.status();
+  STELE_TRY_ASSIGN(const auto kept, ChosenCopies(state, names, host));
   Transfer transfer = {Transfer::Action::kCopy};
   std::vector<Volume> copies;
-  for (const StoredVolume& each : *kept) {
+  for (const StoredVolume& each : kept) {
     const std::string name = ReplacedVolumeOf(state, each.volume.name);
     if (name.empty() || IsAmong(name, transfer.volumes)) {
       return BadArguments("give only replaced copies, and one for each volume");
     }
     const bool has_several = CopiesCalled(state, name, "").size() > 1;
-    absl::StatusOr<Volume> copy = OneCopyCalled(state, name, has_several ? host : "", "--host");
-    if (!copy.ok()) return copy.status();
-    if (IsForeign(*copy, each.volume.project)) {
-      return CommandError(absl::StrCat(name, " now belongs to project ", copy->project,
+    STELE_TRY_ASSIGN(Volume copy, OneCopyCalled(state, name, has_several ? host : "", "--host"));
+    if (IsForeign(copy, each.volume.project)) {
+      return CommandError(absl::StrCat(name, " now belongs to project ", copy.project,
                                        "; export the copy instead"));
     }
-    if (kept->size() == 1) WarnOfInnerVolumes(state, *copy, "this");
-    copy->host = host;
-    copy->source_digest.clear();
-    copies.push_back(*copy);
+    if (kept.size() == 1) WarnOfInnerVolumes(state, copy, "this");
+    copy.host = host;
+    copy.source_digest.clear();
+    copies.push_back(copy);
     transfer.volumes.push_back(name);
     transfer.snapshots.push_back(each.volume.name);
   }
-  absl::Status status = CheckReplacement(state, copies, /*is_confirmed=*/true);
-  if (!status.ok()) return status;
+  STELE_TRY(CheckReplacement(state, copies, /*is_confirmed=*/true));
   if (state.hosts.at(host).host.value_or(Host()).release.empty()) {
     return CommandError(
         absl::StrCat("the agent of ", host,
                      " is too old for this; upgrade it, or export the copy and import it"));
   }
   TransferTickets tickets(session, state);
-  status = tickets.Ask(host, transfer).status();
-  if (status.ok()) status = tickets.Commit(copies, kUseCause);
-  if (!status.ok()) return status;
+  STELE_TRY(tickets.Ask(host, transfer).status());
+  STELE_TRY(tickets.Commit(copies, kUseCause));
   CopyReport report;
   for (size_t i = 0; i < copies.size(); ++i) {
     const std::string& source = transfer.snapshots[i];
@@ -289,7 +284,7 @@ absl::Status RunUse(const VolumeFlags& flags, cli::Session& session, const Fleet
   const std::set names(arguments.begin(), arguments.end());
   Transaction transaction;
   for (const std::string& name : names) {
-    if (absl::Status added = AddUse(flags, state, name, transaction); !added.ok()) return added;
+    STELE_TRY(AddUse(flags, state, name, transaction));
   }
   const FleetState after = StateAfter(state, transaction);
   for (const std::string& name : names) {
@@ -298,7 +293,7 @@ absl::Status RunUse(const VolumeFlags& flags, cli::Session& session, const Fleet
     return cli::Failure(cli::kExitError, Printable("nothing was changed, because then " + conflict +
                                                    ", and name all of the job's volumes"));
   }
-  if (absl::Status written = CommitVolumes(session, transaction); !written.ok()) return written;
+  STELE_TRY(CommitVolumes(session, transaction));
   std::vector<Volume> copies;
   CopyReport report;
   for (const std::string& name : names) {
@@ -311,12 +306,11 @@ absl::Status RunUse(const VolumeFlags& flags, cli::Session& session, const Fleet
 
 absl::Status RunRemove(const VolumeFlags& flags, cli::Session& session, const FleetState& state,
                        const Strings& names) {
-  const auto copies = ChosenCopies(state, names, flags.host);
-  if (!copies.ok()) return copies.status();
+  STELE_TRY_ASSIGN(const auto copies, ChosenCopies(state, names, flags.host));
   Transaction transaction;
   std::vector<Volume> deleted;
   std::vector<Volume> forgotten;
-  for (const StoredVolume& copy : *copies) {
+  for (const StoredVolume& copy : copies) {
     Volume volume = copy.volume;
     if (DisputesTheStore(state, volume.host)) {
       return CommandError(absl::StrCat(volume.host,
@@ -371,15 +365,14 @@ std::function<cli::Runner(cli::FlagSet&)> PrepareVolumeChange(
     return [run, flags](cli::Session& session, const Strings& arguments) {
       // Agents also write to the records.
       for (int attempts = 5;;) {
-        const absl::StatusOr<FleetState> state = LoadFleet(session);
-        if (!state.ok()) return state.status();
+        STELE_TRY_ASSIGN(const FleetState state, LoadFleet(session));
         Strings names = arguments;
         for (std::string& name : names) {
           std::set<std::string> meant;
-          for (const Volume& copy : CopiesCalled(*state, name, "")) meant.insert(copy.name);
+          for (const Volume& copy : CopiesCalled(state, name, "")) meant.insert(copy.name);
           if (meant.size() == 1) name = *meant.begin();
         }
-        absl::Status status = run(*flags, session, *state, names);
+        absl::Status status = run(*flags, session, state, names);
         if (!absl::IsAborted(status)) return status;
         if (--attempts == 0) return CommandError(std::string(status.message()));
       }

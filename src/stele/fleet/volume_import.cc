@@ -11,6 +11,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "src/base/descriptor.h"
+#include "src/base/status_macros.h"
 #include "src/command/progress.h"
 #include "src/command/system/files.h"
 #include "src/fleet/compose/source_folders.h"
@@ -49,15 +50,14 @@ class ArchiveUpload {
   }
 
   absl::Status Post(size_t offset, const std::string& piece) const {
-    const auto agent = tickets_.ClientFor(host_);
-    if (!agent.ok()) return agent.status();
+    STELE_TRY_ASSIGN(const auto agent, tickets_.ClientFor(host_));
     for (int attempts = 3;;) {
-      const httplib::Result result = (*agent)->http().Post(
+      const httplib::Result result = agent->http().Post(
           absl::StrCat("/v1/transfer/input?offset=", offset), piece, "application/octet-stream");
       if (result && result->status == 200) return absl::OkStatus();
       if (--attempts > 0) continue;
       return result ? absl::UnknownError(absl::StripAsciiWhitespace(result->body))
-                    : (*agent)->Failure(result.error());
+                    : agent->Failure(result.error());
     }
   }
 
@@ -111,10 +111,9 @@ Plan PlanWith(const FleetState& state, const std::vector<JobChange>& changes) {
 absl::Status ImportVolume(cli::Session& session, const FleetState& state, const Volume& copy,
                           const std::string& path, bool is_archive) {
   TransferTickets tickets(session, state);
-  absl::Status status = tickets.Issue(copy.host, {Transfer::Action::kImport, {copy.name}});
-  if (status.ok()) status = UploadPath(tickets, copy.host, path, is_archive);
-  if (status.ok()) status = tickets.Run(copy.host);
-  if (!status.ok()) return status;
+  STELE_TRY(tickets.Issue(copy.host, {Transfer::Action::kImport, {copy.name}}));
+  STELE_TRY(UploadPath(tickets, copy.host, path, is_archive));
+  STELE_TRY(tickets.Run(copy.host));
   Volume imported = copy;
   imported.source_digest = IsStandIn(copy.name) && !is_archive ? SourceDigest(path) : "";
   return tickets.Commit({imported}, "an import");

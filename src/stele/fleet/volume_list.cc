@@ -1,6 +1,7 @@
 // stele fleet volumes.
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "src/base/status_macros.h"
 #include "src/command/go_text.h"
 #include "src/fleet/model/data.h"
 #include "src/fleet/model/keys.h"
@@ -53,20 +54,19 @@ absl::Status RunVolumes(cli::Session& session, const Strings& arguments) {
   if (!arguments.empty()) {
     return BadArguments("volumes takes no argument; `stele fleet --help` lists its commands");
   }
-  const absl::StatusOr<ReadableFleet> fleet = LoadReadableFleet(session, kHostsPrefix);
-  if (!fleet.ok()) return fleet.status();
-  const FleetState& state = fleet->state;
-  const char* no_jobs = fleet->HasAll(kJobsPrefix) ? "-" : kUnreadable;
+  STELE_TRY_ASSIGN(const ReadableFleet fleet, LoadReadableFleet(session, kHostsPrefix));
+  const FleetState& state = fleet.state;
+  const char* no_jobs = fleet.HasAll(kJobsPrefix) ? "-" : kUnreadable;
   const auto or_dash = [](const std::string& text) { return text.empty() ? "-" : text; };
   std::vector<Strings> rows = {{"VOLUME", "HOST", "STATE", "PROJECT", "JOBS", "FOR", "MESSAGE"}};
   for (const auto& [name, stored] : state.volumes) {
     const Volume& volume = stored.volume;
     const Strings jobs = JobsWith(state, volume);
-    rows.push_back({volume.name, volume.host, StateOf(*fleet, volume), or_dash(volume.project),
+    rows.push_back({volume.name, volume.host, StateOf(fleet, volume), or_dash(volume.project),
                     jobs.empty() ? no_jobs : absl::StrJoin(jobs, ","),
                     or_dash(volume.source + volume.path + volume.target), NotesOn(state, volume)});
   }
-  return PrintFleetListing(session, *fleet, rows, {{"volumes", VolumesJson(*fleet)}});
+  return PrintFleetListing(session, fleet, rows, {{"volumes", VolumesJson(fleet)}});
 }
 
 }  // namespace

@@ -15,6 +15,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/synchronization/notification.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/command/exit_status.h"
 #include "src/command/progress.h"
 #include "src/command/records/client_calls.h"
@@ -193,21 +194,18 @@ absl::Status CheckReplacement(const FleetState& state, const std::vector<Volume>
 absl::Status AwaitCopies(cli::Session& session, const std::vector<Volume>& copies) {
   std::vector<Judge> judges;
   for (const Volume& copy : copies) judges.emplace_back(std::bind_front(JudgeCopy, copy));
-  if (absl::Status placed = Await(session, {}, std::exchange(judges, {})); !placed.ok()) {
-    return placed;
-  }
-  const absl::StatusOr<FleetState> state = LoadFleet(session);
-  if (!state.ok()) return state.status();
+  STELE_TRY(Await(session, {}, std::exchange(judges, {})));
+  STELE_TRY_ASSIGN(const FleetState state, LoadFleet(session));
   std::set<std::string> jobs;
   std::set<std::string> migrations;
   for (const Volume& copy : copies) {
-    for (const std::string& job : JobsWith(*state, copy)) {
+    for (const std::string& job : JobsWith(state, copy)) {
       if (!jobs.insert(job).second) continue;
-      judges.emplace_back(std::bind_front(JudgeJobOnCopy, *state->jobs.at(job).job, copy));
+      judges.emplace_back(std::bind_front(JudgeJobOnCopy, *state.jobs.at(job).job, copy));
     }
     // It does not run by itself, because it may be what the restore has undone.
-    for (const std::string& job : MigrationsOf(*state, copy)) {
-      if (!HasUnmigratedData(*state, job) || !migrations.insert(job).second) continue;
+    for (const std::string& job : MigrationsOf(state, copy)) {
+      if (!HasUnmigratedData(state, job) || !migrations.insert(job).second) continue;
       cli::Warn(absl::StrCat(
           job, " has not run on this data; the next `apply` runs it, as does `stele fleet restart ",
           job, "`"));
@@ -321,9 +319,8 @@ absl::Status TransferTickets::Run(const std::string& host,
 absl::StatusOr<std::string> TransferTickets::Ask(const std::string& host,
                                                  const Transfer& transfer) {
   std::string output;
-  absl::Status status = Issue(host, transfer);
-  if (!status.ok()) return status;
-  status = Run(host, [&output](const std::string& data) {
+  STELE_TRY(Issue(host, transfer));
+  absl::Status status = Run(host, [&output](const std::string& data) {
     output += data;
     return absl::OkStatus();
   });
@@ -334,17 +331,16 @@ absl::StatusOr<std::string> TransferTickets::Ask(const std::string& host,
 absl::Status TransferTickets::Commit(std::vector<Volume> copies, const std::string& cause) {
   constexpr int kAttempts = 10;  // agents also write sizes and times into the records
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
-    const absl::StatusOr<FleetState> now = LoadFleet(session_);
-    if (!now.ok()) return now.status();
+    STELE_TRY_ASSIGN(const FleetState now, LoadFleet(session_));
     Transaction change = {Guards()};
     for (Volume& copy : copies) {
-      if (NextGeneration(*now, copy.name) != NextGeneration(state_, copy.name) ||
-          RivalsOf(*now, copy).size() != RivalsOf(state_, copy).size()) {
+      if (NextGeneration(now, copy.name) != NextGeneration(state_, copy.name) ||
+          RivalsOf(now, copy).size() != RivalsOf(state_, copy).size()) {
         return CommandError(copy.name + " was changed meanwhile, so this command changed nothing");
       }
       copy.content = ContentId(KeyOn(copy.host), copy.name);
-      NoteCause(*now, cause, copy);
-      change.Append(ActivateCopy(*now, copy));
+      NoteCause(now, cause, copy);
+      change.Append(ActivateCopy(now, copy));
     }
     for (const std::string& host : hosts_) change.writes.push_back({KeyOn(host), std::nullopt});
     const absl::StatusOr<Outcome> outcome = CommitFor(session_, change);

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "nlohmann/json.hpp"
+#include "src/base/status_macros.h"
 #include "src/base/text/json_fields.h"
 #include "src/base/text/printable.h"
 #include "src/command/result.h"
@@ -40,7 +41,7 @@ struct StatusCommand {
 
   static absl::Status Run(cli::Session& session, const client::Caller& /*caller*/,
                           const cli::Arguments& arguments) {
-    if (absl::Status refused = RefuseArguments(arguments); !refused.ok()) return refused;
+    STELE_TRY(RefuseArguments(arguments));
     const status::Survey survey = status::SurveyorOf(session).Run();
     if (survey.members.empty()) return cli::Failure(cli::kExitError, text::Printable(survey.error));
     std::optional<stelepb::FollowReport> report = status::FollowOf(survey);
@@ -66,7 +67,7 @@ class PromoteCommand {
 
   absl::Status Run(cli::Session& session, const client::Caller& caller,
                    const cli::Arguments& arguments) const {
-    if (absl::Status refused = RefuseArguments(arguments); !refused.ok()) return refused;
+    STELE_TRY(RefuseArguments(arguments));
     if (forces_ && keeps_source_) {
       return cli::Failure(cli::kExitBadArguments, "--force cannot keep the source");
     }
@@ -74,9 +75,8 @@ class PromoteCommand {
     request.set_action(forces_ ? FollowRequest::FORCE : FollowRequest::PROMOTE);
     request.set_keeps_source(keeps_source_);
     request.set_ignores_clients(ignores_clients_);
-    const absl::StatusOr<FollowPlan> plan = Request(session, caller, request);
-    if (!plan.ok()) return plan.status();
-    PrintOutcome(*plan, Outcome(*plan));
+    STELE_TRY_ASSIGN(const FollowPlan plan, Request(session, caller, request));
+    PrintOutcome(plan, Outcome(plan));
     if (forces_) {
       std::fputs(
           "Later changes of users are lost too. If you deleted a user, revoked a role or changed a "
@@ -121,15 +121,14 @@ struct PlainCommand {
 
   static absl::Status Run(cli::Session& session, const client::Caller& caller,
                           const cli::Arguments& arguments) {
-    if (absl::Status refused = RefuseArguments(arguments); !refused.ok()) return refused;
+    STELE_TRY(RefuseArguments(arguments));
     FollowRequest request;
     request.set_action(kAction);
-    const absl::StatusOr<FollowPlan> plan = Request(session, caller, request);
-    if (!plan.ok()) return plan.status();
-    PrintOutcome(*plan,
+    STELE_TRY_ASSIGN(const FollowPlan plan, Request(session, caller, request));
+    PrintOutcome(plan,
                  kAction == FollowRequest::BACK
                      ? absl::StrCat("The source has taken over again. Requests were held for ",
-                                    plan->pause_ms(),
+                                    plan.pause_ms(),
                                     " ms.\nThis cluster follows it, so clients can move back one "
                                     "at a time.\n")
                      : "The former source is no longer contacted. Shut it down, and remove the "

@@ -1,6 +1,7 @@
 #include "src/stele/history/batches.h"
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 
 namespace stele::client {
@@ -23,7 +24,7 @@ std::size_t EndOfBatch(const ChangePlan& plan, std::size_t begin, std::size_t ke
 
 absl::StatusOr<Batches> Batches::Split(const Caller& caller, ChangePlan plan, std::int64_t keys_max,
                                        absl::FunctionRef<void(std::int64_t)> on_checked) {
-  if (absl::Status room = CheckQuota(caller, plan); !room.ok()) return room;
+  STELE_TRY(CheckQuota(caller, plan));
   Batches batches(std::move(plan));
   auto limit = static_cast<std::size_t>(keys_max);
   while (batches.bounds_.back() < batches.plan_.changes.size()) {

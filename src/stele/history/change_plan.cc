@@ -6,6 +6,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/client/server_errors.h"
 #include "src/stele/history/own_records.h"
 
@@ -171,9 +172,9 @@ absl::Status Planner::Restore(const Caller& caller, KeyChange change, bool inclu
   }
   const std::int64_t lease = change.after ? change.after->lease() : 0;
   if (!lease_exists_.contains(lease)) {
-    const auto found = caller.client->LeaseTimeToLive(lease, /*keys=*/false, caller.options);
-    if (!found.ok()) return found.status();
-    lease_exists_[lease] = found->ttl() >= 0;
+    STELE_TRY_ASSIGN(const auto found,
+                     caller.client->LeaseTimeToLive(lease, /*keys=*/false, caller.options));
+    lease_exists_[lease] = found.ttl() >= 0;
   }
   if (lease_exists_[lease]) return Add(std::move(change));
   Skip(change.key());
@@ -234,7 +235,7 @@ absl::StatusOr<ChangePlan> PlanValues(const Caller& caller, const KeyRange& rang
       planner.Skip(change.key());
       continue;
     }
-    if (absl::Status status = planner.Add(std::move(change)); !status.ok()) return status;
+    STELE_TRY(planner.Add(std::move(change)));
   }
 }
 
@@ -245,12 +246,11 @@ absl::StatusOr<std::int64_t> CommitPlan(const Caller& caller, const ChangePlan& 
   constexpr int kAttempts = 4;
   // No compare notices the deletion of a key that the plan leaves alone. One that happens after
   // this count has the same effect as if it followed the transaction.
-  const auto counted =
-      caller.client->Range(GetOf(plan.range, {.count_only = true}), caller.options);
-  if (!counted.ok()) return counted.status();
+  STELE_TRY_ASSIGN(const auto counted,
+                   caller.client->Range(GetOf(plan.range, {.count_only = true}), caller.options));
   absl::StatusOr<std::int64_t> valid_at = plan.revision;
   for (int attempt = 1; attempt <= kAttempts; ++attempt) {
-    if (attempt > 1 || counted->count() != plan.key_count) {
+    if (attempt > 1 || counted.count() != plan.key_count) {
       valid_at = Revalidate(caller, plan, *valid_at);
       if (!valid_at.ok()) return valid_at;
     }
@@ -262,7 +262,7 @@ absl::StatusOr<std::int64_t> CommitPlan(const Caller& caller, const ChangePlan& 
 }
 
 absl::Status CheckPlan(const Caller& caller, const ChangePlan& plan) {
-  if (absl::Status room = CheckQuota(caller, plan); !room.ok()) return room;
+  STELE_TRY(CheckQuota(caller, plan));
   // No revision is negative, so the compare fails and nothing is written.
   return Send(caller, TxnOf(plan, -1), plan.message).status();
 }

@@ -4,6 +4,7 @@
 #include <cstdlib>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/base/text/text_file.h"
 #include "src/command/result.h"
@@ -40,9 +41,8 @@ absl::StatusOr<values::ViewOptions> ViewFlags::Options(PipedView piped) const {
   view.masks = !shows_secrets_ && (view.decodes || piped != PipedView::kStored);
   view.warns_of_secrets = !shows_secrets_ && !view.masks;
   if (!view.decodes) return view;
-  const auto schema = LoadSchema(descriptors_);
-  if (!schema.ok()) return schema.status();
-  view.schema = *schema;
+  STELE_TRY_ASSIGN(const auto schema, LoadSchema(descriptors_));
+  view.schema = schema;
   return view;
 }
 

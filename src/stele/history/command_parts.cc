@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "src/base/change_message.h"
+#include "src/base/status_macros.h"
 #include "src/stele/history/open_prefix.h"
 #include "src/stele/history/point.h"
 
@@ -28,9 +29,8 @@ absl::StatusOr<std::string> KeyArgument::Text(const Arguments& arguments) const 
 }
 
 absl::StatusOr<client::KeyRange> KeyArgument::Range(const Arguments& arguments) const {
-  const absl::StatusOr<std::string> text = Text(arguments);
-  if (!text.ok()) return text.status();
-  return is_prefix() ? client::KeyRange::Prefix(*text) : client::KeyRange::One(*text);
+  STELE_TRY_ASSIGN(const std::string text, Text(arguments));
+  return is_prefix() ? client::KeyRange::Prefix(text) : client::KeyRange::One(text);
 }
 
 absl::Status RefuseOpenPrefix(const std::string& prefix) {

@@ -9,6 +9,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/command/child_program.h"
 #include "src/command/confirm.h"
 #include "src/command/result.h"
@@ -108,9 +109,8 @@ class EditCommand {
     if (arguments.size() != 1 || arguments[0].empty()) {
       return cli::Failure(cli::kExitBadArguments, "name one key");
     }
-    if (absl::Status valid = CheckMessage(message_); !valid.ok()) return valid;
-    const absl::StatusOr<values::ViewOptions> view = view_.Options(PipedView::kMasked);
-    if (!view.ok()) return view.status();
+    STELE_TRY(CheckMessage(message_));
+    STELE_TRY_ASSIGN(const values::ViewOptions view, view_.Options(PipedView::kMasked));
     const std::string& key = arguments[0];
     client::ChangePlan plan;
     plan.message = message_;
@@ -125,18 +125,17 @@ class EditCommand {
     plan.revision = reader.revision();
     plan.key_count = reader.key_count();
     const std::string original = change.before ? change.before->value() : "";
-    if (view->decodes && values::HasKubernetesMagic(original)) {
+    if (view.decodes && values::HasKubernetesMagic(original)) {
       return absl::FailedPreconditionError(
           "the value is a Kubernetes object in protobuf, which an editor would damage; use "
           "`kubectl edit`");
     }
-    const bool is_json = view->decodes && values::ParseJson(original).has_value();
-    const absl::StatusOr<fs::path> draft =
-        WriteDraft(key, is_json ? values::ForEditing(original) : original, is_json);
-    if (!draft.ok()) return draft.status();
+    const bool is_json = view.decodes && values::ParseJson(original).has_value();
+    STELE_TRY_ASSIGN(const fs::path draft,
+                     WriteDraft(key, is_json ? values::ForEditing(original) : original, is_json));
 
     const absl::StatusOr<std::string> value =
-        is_json ? RunEditorAndCheck(*draft, original) : RunEditor(*draft, original);
+        is_json ? RunEditorAndCheck(draft, original) : RunEditor(draft, original);
     absl::Status status = value.status();
     if (value.ok() && *value == original) {
       cli::PrintResult("Nothing to change.\n", PlanJson(plan, {}));
@@ -145,16 +144,16 @@ class EditCommand {
       change.after->set_key(key);
       change.after->set_value(*value);
       plan.changes = {change};
-      status = Save(caller, plan, *view);
+      status = Save(caller, plan, view);
     }
     if (value.ok() ? !status.ok() : absl::IsAborted(status)) {
       std::string message(status.message());
       message.insert(std::min(message.find('\n'), message.size()),
-                     "; your version is in " + draft->string());
+                     "; your version is in " + draft.string());
       return absl::UnknownError(message);
     }
     std::error_code ignored;
-    fs::remove_all(draft->parent_path(), ignored);
+    fs::remove_all(draft.parent_path(), ignored);
     return status;
   }
 

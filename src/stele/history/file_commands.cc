@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/base/text/yaml_pitfalls.h"
 #include "src/command/confirm.h"
@@ -34,15 +35,13 @@ class ExportCommand {
 
   absl::Status Run(cli::Session& session, const client::Caller& caller,
                    const Arguments& arguments) const {
-    absl::StatusOr<std::string> prefix = keys_.Text(arguments);
-    if (!prefix.ok()) return prefix.status();
-    const absl::StatusOr<std::int64_t> at = at_.empty() ? 0 : RevisionOfFlag(caller, "--at", at_);
-    if (!at.ok()) return at.status();
+    STELE_TRY_ASSIGN(std::string prefix, keys_.Text(arguments));
+    STELE_TRY_ASSIGN(const std::int64_t at, at_.empty() ? 0 : RevisionOfFlag(caller, "--at", at_));
     absl::Status too_large = absl::ResourceExhaustedError(
         absl::StrCat("the file would be larger than ", kFileMebibytesMax,
                      " MiB; export longer prefixes, or make a backup with `stele snapshot save`"));
-    KeyFile file{.prefix = *std::move(prefix), .values = {}};
-    client::RangeReader reader(caller, client::KeyRange::Prefix(file.prefix), *at);
+    KeyFile file{.prefix = std::move(prefix), .values = {}};
+    client::RangeReader reader(caller, client::KeyRange::Prefix(file.prefix), at);
     std::size_t leased = 0;
     std::size_t bytes = 0;
     bool omits_own_records = false;
@@ -108,53 +107,49 @@ class ApplyCommand {
 
   absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
                    const Arguments& arguments) const {
-    absl::StatusOr<Review> review = review_.Begin(/*decodes=*/checks_ || has_prefix());
-    if (!review.ok()) return review.status();
+    STELE_TRY_ASSIGN(Review review, review_.Begin(/*decodes=*/checks_ || has_prefix()));
     if (paths_.size() + arguments.size() != 1) {
       return cli::Failure(cli::kExitBadArguments,
                           "name one file with -f; for several files, run apply once for each");
     }
     const std::string& path = paths_.empty() ? arguments[0] : paths_[0];
-    const absl::StatusOr<KeySource> source = Read(path, review->view);
-    if (!source.ok()) return source.status();
-    const KeyFile& file = source->keys;
-    for (const std::string& warning : source->warnings) Warn(Masked(warning, review->view));
+    STELE_TRY_ASSIGN(const KeySource source, Read(path, review.view));
+    const KeyFile& file = source.keys;
+    for (const std::string& warning : source.warnings) Warn(Masked(warning, review.view));
     WarnOfPrefix(file);
     const cli::KeyGrant grant =
         checks_ ? cli::KeyGrant::Read(file.prefix) : cli::KeyGrant::ReadWrite(file.prefix);
-    const bool waits = !checks_ && !review->is_dry_run && (waits_ || !awaited_.name.empty());
+    const bool waits = !checks_ && !review.is_dry_run && (waits_ || !awaited_.name.empty());
     AwaitedRollouts awaited = {awaited_.name, file.prefix, awaited_.timeout,
-                               review->view.hides_values};
+                               review.view.hides_values};
     if (waits) {
-      if (absl::Status allowed = waiter_.check_access(caller, awaited, {grant}); !allowed.ok()) {
-        return allowed;
-      }
+      STELE_TRY(waiter_.check_access(caller, awaited, {grant}));
     }
-    absl::StatusOr<client::ChangePlan> plan = Plan(caller, *source);
+    absl::StatusOr<client::ChangePlan> plan = Plan(caller, source);
     if (!plan.ok()) return cli::WithGrantAdvice(SuggestBatches(plan.status()), {grant});
-    review->view.secret_keys = PairedSecrets(file, *plan);
+    review.view.secret_keys = PairedSecrets(file, *plan);
     plan->message = review_.message();
-    review->verb = "apply";
-    review->past_verb = "Applied";
-    review->target = SourceName(path);
-    review->skip_reason = "it has a lease";
-    if (checks_) return Check(caller, *plan, *review);
+    review.verb = "apply";
+    review.past_verb = "Applied";
+    review.target = SourceName(path);
+    review.skip_reason = "it has a lease";
+    if (checks_) return Check(caller, *plan, review);
     if (has_prefix() && file.prefix.empty() && prunes_) {
       // As with --prefix "$UNSET".
       review_.RequireConfirmation(
           absl::StrCat("The prefix is empty, so --prune covers the whole store.\nApply ",
                        PlanSummary(*plan), "?"),
-          &*review);
+          &review);
     } else if (prunes_ && !review_.is_confirmed()) {
-      GuardDeletes(file.prefix, *plan, &*review);
+      GuardDeletes(file.prefix, *plan, &review);
     }
     for (const client::KeyChange& change : plan->changes) {
       if (waits) awaited.changed_keys.push_back(change.key());
     }
     const std::int64_t former_revision = plan->revision;
-    const auto written = ReviewAndCommit(caller, *std::move(plan), *review);
+    const auto written = ReviewAndCommit(caller, *std::move(plan), review);
     if (!written.ok() || !waits) return cli::WithGrantAdvice(written.status(), {grant});
-    awaited.undo = UndoCommandOf(file.prefix, former_revision, *written, *review);
+    awaited.undo = UndoCommandOf(file.prefix, former_revision, *written, review);
     return waiter_.wait(caller, awaited);
   }
 
@@ -201,10 +196,7 @@ class ApplyCommand {
         (!has_prefix() && !format_.empty() && format != SourceFormat::kExport)) {
       return cli::Failure(cli::kExitBadArguments, "give --prefix once, to say where the keys go");
     }
-    if (absl::Status closed = has_prefix() ? RefuseOpenPrefix(prefix_[0]) : absl::OkStatus();
-        !closed.ok()) {
-      return closed;
-    }
+    STELE_TRY(has_prefix() ? RefuseOpenPrefix(prefix_[0]) : absl::OkStatus());
     absl::StatusOr<KeySource> source = ReadKeySource(
         path, has_prefix() ? std::optional(prefix_[0]) : std::nullopt, *format, profiles_);
     if (source.ok()) return source;

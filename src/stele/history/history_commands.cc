@@ -8,6 +8,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/command/archive_reads.h"
 #include "src/command/json_message.h"
@@ -168,11 +169,9 @@ class HistoryCommand {
 
   absl::Status Run(cli::Session& session, const client::Caller& caller,
                    const Arguments& arguments) const {
-    absl::StatusOr<stelepb::HistoryRequest> request = MakeRequest(arguments);
-    if (!request.ok()) return request.status();
+    STELE_TRY_ASSIGN(stelepb::HistoryRequest request, MakeRequest(arguments));
     const bool is_json = session.format() == cli::Format::kJson;
-    const absl::StatusOr<values::ViewOptions> view = view_.Options();
-    if (!view.ok()) return view.status();
+    STELE_TRY_ASSIGN(const values::ViewOptions view, view_.Options());
     HistoryTable table;
     std::int64_t shown = 0;
     std::int64_t compact_revision = 0;
@@ -180,11 +179,11 @@ class HistoryCommand {
     const absl::Time give_up =
         since_.empty() ? absl::Now() + absl::Seconds(10) : absl::InfiniteFuture();
     do {
-      request->set_limit(limit_ <= 0 ? 1000 : limit_ - shown);
+      request.set_limit(limit_ <= 0 ? 1000 : limit_ - shown);
       absl::StatusOr<stelepb::HistoryResponse> page =
-          client::HistoryWithArchive(caller, *request, give_up);
-      if (absl::IsPermissionDenied(page.status()) && request->page().empty()) {
-        page = HistoryOfReadableParts(caller, *request, limit_, give_up);
+          client::HistoryWithArchive(caller, request, give_up);
+      if (absl::IsPermissionDenied(page.status()) && request.page().empty()) {
+        page = HistoryOfReadableParts(caller, request, limit_, give_up);
         if (page.ok()) std::cerr << cli::kOnlyReadableNote;
       }
       if (absl::IsUnimplemented(page.status())) {
@@ -192,28 +191,28 @@ class HistoryCommand {
             "this server does not list history; `stele diff` and `stele get --rev` work with it");
       }
       if (!page.ok()) return page.status();
-      if (const std::int64_t since = request->min_revision() - 1;
+      if (const std::int64_t since = request.min_revision() - 1;
           since > page->header().revision()) {
         return client::FutureRevisionError(since, page->header().revision());
       }
       for (const stelepb::Change& change : page->changes()) {
-        ShowChange(&caller, change, is_json, shows_diffs_, *view, &table);
+        ShowChange(&caller, change, is_json, shows_diffs_, view, &table);
       }
       if (!page->archive_note().empty()) std::cerr << text::Printable(page->archive_note()) << "\n";
       shown += page->changes_size();
       compact_revision = page->compact_revision();
-      request->set_page(page->next_page());
-    } while (!request->page().empty() && (limit_ <= 0 || shown < limit_));
+      request.set_page(page->next_page());
+    } while (!request.page().empty() && (limit_ <= 0 || shown < limit_));
     table.Print();
-    if (request->since_ms() > absl::ToUnixMillis(absl::Now() + absl::Seconds(1))) {
-      Warn(absl::StrCat("--since is in the future: ", client::TimeText(request->since_ms() - 1)));
+    if (request.since_ms() > absl::ToUnixMillis(absl::Now() + absl::Seconds(1))) {
+      Warn(absl::StrCat("--since is in the future: ", client::TimeText(request.since_ms() - 1)));
     }
     if (shown == 0) {
       std::cerr << "No changes" << (keys_.is_prefix() ? ".\n" : "; add --prefix for a prefix.\n");
     }
-    if (!request->page().empty()) {
+    if (!request.page().empty()) {
       std::cerr << "There may be older changes; --limit 0 shows all.\n";
-    } else if (compact_revision > request->min_revision()) {
+    } else if (compact_revision > request.min_revision()) {
       std::cerr << "History before revision " << compact_revision << " is compacted.\n";
     }
     return absl::OkStatus();
@@ -221,11 +220,10 @@ class HistoryCommand {
 
  private:
   absl::StatusOr<stelepb::HistoryRequest> MakeRequest(const Arguments& arguments) const {
-    const absl::StatusOr<client::KeyRange> range = keys_.Range(arguments);
-    if (!range.ok()) return range.status();
+    STELE_TRY_ASSIGN(const client::KeyRange range, keys_.Range(arguments));
     stelepb::HistoryRequest request;
-    request.set_key(range->key);
-    request.set_range_end(range->end);
+    request.set_key(range.key);
+    request.set_range_end(range.end);
     request.set_with_values(true);
     if (since_.empty()) return request;
     const absl::StatusOr<client::Point> since =
@@ -262,26 +260,22 @@ class DiffCommand {
 
   absl::Status Run(cli::Session& session, const client::Caller& caller,
                    const Arguments& arguments) const {
-    const absl::StatusOr<client::KeyRange> range = keys_.Range(arguments);
-    if (!range.ok()) return range.status();
-    const absl::StatusOr<std::int64_t> from = RevisionOfFlag(caller, "--from", from_);
-    if (!from.ok()) return from.status();
-    const absl::StatusOr<std::int64_t> to = to_.empty() ? 0 : RevisionOfFlag(caller, "--to", to_);
-    if (!to.ok()) return to.status();
-    const absl::StatusOr<values::ViewOptions> view = view_.Options();
-    if (!view.ok()) return view.status();
-    client::RangeReader before(caller, *range, *from);
-    client::RangeReader after(caller, *range, *to);
+    STELE_TRY_ASSIGN(const client::KeyRange range, keys_.Range(arguments));
+    STELE_TRY_ASSIGN(const std::int64_t from, RevisionOfFlag(caller, "--from", from_));
+    STELE_TRY_ASSIGN(const std::int64_t to, to_.empty() ? 0 : RevisionOfFlag(caller, "--to", to_));
+    STELE_TRY_ASSIGN(const values::ViewOptions view, view_.Options());
+    client::RangeReader before(caller, range, from);
+    client::RangeReader after(caller, range, to);
     bool differs = false;
     absl::Status status = client::DiffKeys(&before, &after, [&](const client::KeyChange& change) {
       differs = true;
       if (session.format() == cli::Format::kJson) {
         cli::Json line = cli::Json::object();
-        if (change.before) line["before"] = KeyValueJson(*change.before, *view);
-        if (change.after) line["after"] = KeyValueJson(*change.after, *view);
+        if (change.before) line["before"] = KeyValueJson(*change.before, view);
+        if (change.after) line["after"] = KeyValueJson(*change.after, view);
         cli::Session::Write(cli::Serialize(line) + "\n");
       } else {
-        values::ViewOptions options = *view;
+        values::ViewOptions options = view;
         PrintChange(&caller, change,
                     {absl::StrCat("revision ", before.revision()),
                      absl::StrCat("revision ", after.revision())},
@@ -325,15 +319,13 @@ class RevertCommand {
 
   absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
                    const Arguments& arguments) const {
-    absl::StatusOr<Review> review = review_.Begin(/*decodes=*/false);
-    if (!review.ok()) return review.status();
-    const absl::StatusOr<client::KeyRange> range = keys_.Range(arguments);
-    if (!range.ok()) return range.status();
+    STELE_TRY_ASSIGN(Review review, review_.Begin(/*decodes=*/false));
+    STELE_TRY_ASSIGN(const client::KeyRange range, keys_.Range(arguments));
     const absl::StatusOr<client::Target> to =
-        client::ResolveTarget(caller, *range, to_, client::LocalZone());
+        client::ResolveTarget(caller, range, to_, client::LocalZone());
     if (!to.ok()) return BlameFlag("--to", to.status());
     absl::StatusOr<client::ChangePlan> plan =
-        client::PlanRevert(caller, *range, to->revision, includes_leased_, review_.size());
+        client::PlanRevert(caller, range, to->revision, includes_leased_, review_.size());
     if (!plan.ok()) return SuggestBatches(plan.status());
     plan->message = review_.message();
     PrintTarget(*to);
@@ -343,13 +335,13 @@ class RevertCommand {
         })) {
       Warn(OpenPrefixWarning(prefix));
     }
-    review->verb = "revert";
-    review->past_verb = "Reverted";
-    review->target = absl::StrCat("revision ", to->revision);
-    review->resume = absl::StrCat("run the same command again with --to ", to->revision);
-    ExplainLeases(*plan, includes_leased_, &*review);
-    review_.RequireConfirmation(absl::StrCat("Revert ", PlanSummary(*plan), "?"), &*review);
-    return ReviewAndCommit(caller, *std::move(plan), *review).status();
+    review.verb = "revert";
+    review.past_verb = "Reverted";
+    review.target = absl::StrCat("revision ", to->revision);
+    review.resume = absl::StrCat("run the same command again with --to ", to->revision);
+    ExplainLeases(*plan, includes_leased_, &review);
+    review_.RequireConfirmation(absl::StrCat("Revert ", PlanSummary(*plan), "?"), &review);
+    return ReviewAndCommit(caller, *std::move(plan), review).status();
   }
 
  private:

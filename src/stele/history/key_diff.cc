@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <utility>
 
+#include "src/base/status_macros.h"
 #include "src/command/archive_reads.h"
 #include "src/stele/history/point.h"
 
@@ -66,7 +67,7 @@ absl::Status DiffKeys(RangeReader* before, RangeReader* after,
       after->Next();
     }
     if (is_same) continue;
-    if (absl::Status status = take(std::move(change)); !status.ok()) return status;
+    STELE_TRY(take(std::move(change)));
   }
 }
 

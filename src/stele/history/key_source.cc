@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/env_file.h"
 #include "src/base/text/ini_file.h"
 #include "src/base/text/printable.h"
@@ -124,13 +125,12 @@ class SourceReader {
   }
 
   absl::StatusOr<KeySource> ReadExport() {
-    const absl::StatusOr<KeyFile> exported = ParseKeyFile(text_, file_, &source_.warnings);
-    if (!exported.ok()) return exported.status();
-    for (const auto& [key, value] : exported->values) {
-      if (source_.keys.prefix != exported->prefix && IsUnnamedOwnRecord(exported->prefix, key)) {
+    STELE_TRY_ASSIGN(const KeyFile exported, ParseKeyFile(text_, file_, &source_.warnings));
+    for (const auto& [key, value] : exported.values) {
+      if (source_.keys.prefix != exported.prefix && IsUnnamedOwnRecord(exported.prefix, key)) {
         continue;
       }
-      Add(0, key.substr(exported->prefix.size()), value);
+      Add(0, key.substr(exported.prefix.size()), value);
     }
     if (!report_.status().ok()) return report_.status();
     return std::move(source_);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 
+#include "src/base/status_macros.h"
 #include "src/command/archive_reads.h"
 #include "src/command/grants.h"
 #include "src/command/own_grants.h"
@@ -14,23 +15,22 @@ absl::StatusOr<stelepb::HistoryResponse> HistoryOfReadableParts(const client::Ca
                                                                 std::int64_t limit,
                                                                 absl::Time give_up) {
   constexpr std::int64_t kPageChanges = 1000;
-  const auto parts = cli::ReadableParts(caller, {request.key(), request.range_end()});
-  if (!parts.ok()) return parts.status();
-  if (parts->empty()) return cli::DeniedError();
+  STELE_TRY_ASSIGN(const auto parts,
+                   cli::ReadableParts(caller, {request.key(), request.range_end()}));
+  if (parts.empty()) return cli::DeniedError();
   stelepb::HistoryResponse all;
   bool has_more = false;
-  for (const client::KeyRange& part : *parts) {
+  for (const client::KeyRange& part : parts) {
     request.set_key(part.key);
     request.set_range_end(part.end);
     request.clear_page();
     std::int64_t read = 0;
     do {
       request.set_limit(limit <= 0 ? kPageChanges : limit - read);
-      const auto page = client::HistoryWithArchive(caller, request, give_up);
-      if (!page.ok()) return page.status();
-      all.MergeFrom(*page);
-      read += page->changes_size();
-      request.set_page(page->next_page());
+      STELE_TRY_ASSIGN(const auto page, client::HistoryWithArchive(caller, request, give_up));
+      all.MergeFrom(page);
+      read += page.changes_size();
+      request.set_page(page.next_page());
     } while (!request.page().empty() && (limit <= 0 || read < limit));
     has_more |= !request.page().empty();
   }

@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/command/confirm.h"
 #include "src/command/progress.h"
@@ -126,17 +127,16 @@ void ReviewFlags::Register(cli::FlagSet& flags, const std::string& yes) {
 }
 
 absl::StatusOr<Review> ReviewFlags::Begin(bool decodes) const {
-  if (absl::Status valid = CheckMessage(message_); !valid.ok()) return valid;
+  STELE_TRY(CheckMessage(message_));
   if (batch_size_ < 0 || std::cmp_greater(batch_size_, client::kPlannedKeysMax)) {
     return cli::Failure(cli::kExitBadArguments,
                         absl::StrCat("--batch-size must be from 1 to ", client::kPlannedKeysMax));
   }
-  const absl::StatusOr<values::ViewOptions> view =
-      view_.Options(decodes ? PipedView::kDecoded : PipedView::kMasked);
-  if (!view.ok()) return view.status();
+  STELE_TRY_ASSIGN(const values::ViewOptions view,
+                   view_.Options(decodes ? PipedView::kDecoded : PipedView::kMasked));
   Review review;
   review.is_dry_run = is_dry_run_;
-  review.view = *view;
+  review.view = view;
   review.batch_size = batch_size_;
   review.resume = "run the same command again";
   return review;

@@ -5,6 +5,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/command/archive_reads.h"
 #include "src/command/runner.h"
 
@@ -78,21 +79,18 @@ absl::StatusOr<std::int64_t> RevisionOf(const Caller& caller, const Point& point
 }
 
 absl::StatusOr<std::int64_t> RevisionOfText(const Caller& caller, const std::string& text) {
-  const absl::StatusOr<Point> point = ParsePoint(text, absl::Now(), LocalZone());
-  if (!point.ok()) return point.status();
-  return RevisionOf(caller, *point);
+  STELE_TRY_ASSIGN(const Point point, ParsePoint(text, absl::Now(), LocalZone()));
+  return RevisionOf(caller, point);
 }
 
 absl::StatusOr<Target> ResolveTarget(const Caller& caller, const KeyRange& range,
                                      const std::string& text, absl::TimeZone zone) {
-  const absl::StatusOr<Point> point = ParsePoint(text, absl::Now(), zone);
-  if (!point.ok()) return point.status();
-  const absl::StatusOr<std::int64_t> revision = RevisionOf(caller, *point, zone);
-  if (!revision.ok()) return revision.status();
-  const auto* const time = std::get_if<absl::Time>(&*point);
-  return Target{.revision = *revision,
+  STELE_TRY_ASSIGN(const Point point, ParsePoint(text, absl::Now(), zone));
+  STELE_TRY_ASSIGN(const std::int64_t revision, RevisionOf(caller, point, zone));
+  const auto* const time = std::get_if<absl::Time>(&point);
+  return Target{.revision = revision,
                 .asked_ms = time == nullptr ? 0 : absl::ToUnixMillis(*time),
-                .written_ms = TimeOfRevision(caller, range, *revision)};
+                .written_ms = TimeOfRevision(caller, range, revision)};
 }
 
 absl::Status FutureRevisionError(std::int64_t revision, std::int64_t newest) {

@@ -6,6 +6,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/command/own_connection.h"
 #include "src/command/own_grants.h"
@@ -84,8 +85,7 @@ class UndoCommand {
 
   absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
                    const Arguments& arguments) const {
-    absl::StatusOr<Review> review = review_.Begin(/*decodes=*/true);
-    if (!review.ok()) return review.status();
+    STELE_TRY_ASSIGN(Review review, review_.Begin(/*decodes=*/true));
     std::int64_t revision = 0;
     if (arguments.size() != 1 || !absl::SimpleAtoi(arguments[0], &revision) || revision <= 0) {
       return cli::Failure(cli::kExitBadArguments, "name one revision; `stele history` lists them");
@@ -102,12 +102,12 @@ class UndoCommand {
     }
     client::ChangePlan& plan = undo->plan;
     plan.message = review_.message();
-    review->verb = "undo";
-    review->past_verb = "Undid";
-    review->target = absl::StrCat("before revision ", revision);
-    ExplainLeases(plan, includes_leased_, &*review);
-    review_.RequireConfirmation(absl::StrCat("Undo ", PlanSummary(plan), "?"), &*review);
-    return WithGrant(ReviewAndCommit(caller, std::move(plan), *review).status());
+    review.verb = "undo";
+    review.past_verb = "Undid";
+    review.target = absl::StrCat("before revision ", revision);
+    ExplainLeases(plan, includes_leased_, &review);
+    review_.RequireConfirmation(absl::StrCat("Undo ", PlanSummary(plan), "?"), &review);
+    return WithGrant(ReviewAndCommit(caller, std::move(plan), review).status());
   }
 
  private:

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/client/server_errors.h"
 #include "src/command/archive_reads.h"
 #include "src/command/progress.h"
@@ -35,20 +36,19 @@ absl::Status ListChanges(const Caller& caller, const KeyRange& range, std::int64
   request.set_limit(INT64_MAX);
   request.set_with_values(true);
   do {
-    const absl::StatusOr<stelepb::HistoryResponse> page = HistoryWithArchive(caller, request);
-    if (!page.ok()) return page.status();
-    if (!page->archive_note().empty()) return absl::FailedPreconditionError(page->archive_note());
-    for (const stelepb::Change& change : page->changes()) {
+    STELE_TRY_ASSIGN(const stelepb::HistoryResponse page, HistoryWithArchive(caller, request));
+    if (!page.archive_note().empty()) return absl::FailedPreconditionError(page.archive_note());
+    for (const stelepb::Change& change : page.changes()) {
       KeyChange sides;
       if (change.has_prev_kv()) sides.before = change.prev_kv();
       if (change.type() != stelepb::Change::DELETE) sides.after = change.kv();
       if (!sides.before && change.type() != stelepb::Change::CREATE) {
         return NoEarlierVersions(revision);
       }
-      if (absl::Status added = changes->Add(std::move(sides)); !added.ok()) return added;
+      STELE_TRY(changes->Add(std::move(sides)));
     }
-    if (!page->changes().empty()) *stamp = page->changes(0);
-    request.set_page(page->next_page());
+    if (!page.changes().empty()) *stamp = page.changes(0);
+    request.set_page(page.next_page());
   } while (!request.page().empty());
   return absl::OkStatus();
 }
@@ -91,19 +91,18 @@ absl::StatusOr<UndoPlan> PlanUndo(const Caller& caller, const KeyRange& range,
       absl::NotFoundError(absl::StrCat("revision ", revision, " changed no keys"));
   if (revision <= 1) return none;
   UndoPlan undo;
-  auto changes = ChangesOfRevision(caller, range, revision, size, &undo.stamp);
-  if (!changes.ok()) return changes.status();
-  if (changes->empty()) return none;
-  Planner planner(KeyRange::One(changes->front().key()), size);
-  cli::Progress progress("reading", std::ssize(*changes));
+  STELE_TRY_ASSIGN(auto changes, ChangesOfRevision(caller, range, revision, size, &undo.stamp));
+  if (changes.empty()) return none;
+  Planner planner(KeyRange::One(changes.front().key()), size);
+  cli::Progress progress("reading", std::ssize(changes));
   std::int64_t now = 0;
-  for (KeyChange& change : *changes) {
-    const auto read =
-        caller.client->Range(GetOf(KeyRange::One(change.key()), {.revision = now}), caller.options);
-    if (!read.ok()) return read.status();
-    if (now == 0) now = read->header().revision();
+  for (KeyChange& change : changes) {
+    STELE_TRY_ASSIGN(const auto read,
+                     caller.client->Range(GetOf(KeyRange::One(change.key()), {.revision = now}),
+                                          caller.options));
+    if (now == 0) now = read.header().revision();
     progress.Advance(1);
-    Version current = read->kvs().empty() ? Version() : Version(read->kvs(0));
+    Version current = read.kvs().empty() ? Version() : Version(read.kvs(0));
     if (IsSameVersion(current, change.before)) continue;
     if (!IsSameVersion(current, change.after)) {
       undo.conflicts.push_back(change.key());

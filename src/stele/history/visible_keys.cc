@@ -1,5 +1,6 @@
 #include "src/stele/history/visible_keys.h"
 
+#include "src/base/status_macros.h"
 #include "src/command/own_grants.h"
 #include "src/stele/history/key_diff.h"
 
@@ -22,11 +23,9 @@ absl::StatusOr<VisibleRanges> ScanVisible(const Caller& caller, const std::strin
   visible.is_whole = status.ok();
   if (status.ok()) return visible;
   if (!absl::IsPermissionDenied(status)) return status;
-  const auto parts = cli::ReadableParts(caller, KeyRange::Prefix(prefix));
-  if (!parts.ok()) return parts.status();
+  STELE_TRY_ASSIGN(const auto parts, cli::ReadableParts(caller, KeyRange::Prefix(prefix)));
   // A user whose roles are unknown may still have a grant for the folder.
-  for (const KeyRange& part :
-       parts->empty() ? std::vector{KeyRange::Prefix(prefix + "/")} : *parts) {
+  for (const KeyRange& part : parts.empty() ? std::vector{KeyRange::Prefix(prefix + "/")} : parts) {
     status = scan(part);
     if (!status.ok() && !absl::IsPermissionDenied(status)) return status;
   }

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "src/base/descriptor.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/command/confirm.h"
 #include "src/command/poll.h"
@@ -63,10 +64,9 @@ class MoveCommand {
 
  private:
   absl::StatusOr<Situation> Look() const {
-    absl::StatusOr<NodeFiles> files = ReadNodeFiles();
-    if (!files.ok()) return files.status();
-    const Facts facts = SurveyNode(*files, image_, goes_back_);
-    return Situation{*std::move(files), facts, goes_back_ ? PlanWayBack(facts) : PlanMove(facts)};
+    STELE_TRY_ASSIGN(NodeFiles files, ReadNodeFiles());
+    const Facts facts = SurveyNode(files, image_, goes_back_);
+    return Situation{std::move(files), facts, goes_back_ ? PlanWayBack(facts) : PlanMove(facts)};
   }
 
   // The move stops after each step, so that the operator can look at the cluster. Only the removal
@@ -98,11 +98,9 @@ class MoveCommand {
         if (poll.Wait()) continue;
       }
       if (!plan.is_change()) return now;
-      if (absl::Status meant = Confirm(*now); !meant.ok()) return meant;
+      STELE_TRY(Confirm(*now));
       cli::Tell(absl::StrCat(is_dry_run_ ? "Would now " : "Step: ", PurposeOf(plan.step), ".\n"));
-      if (absl::Status ran = RunStep(plan.step, now->files, image_, is_dry_run_); !ran.ok()) {
-        return ran;
-      }
+      STELE_TRY(RunStep(plan.step, now->files, image_, is_dry_run_));
       if (is_dry_run_) return now;
       done_.emplace_back(NameOf(plan.step));
       poll.NoteProgress();

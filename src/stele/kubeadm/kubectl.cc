@@ -2,6 +2,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/json_fields.h"
 #include "src/command/poll.h"
 #include "src/command/system/program.h"
@@ -25,9 +26,8 @@ absl::StatusOr<std::string> Kubectl(const text::Strings& words, const std::strin
 
 absl::StatusOr<Json> Get(text::Strings words) {
   words.insert(words.begin(), {"get", "--output=json"});
-  const absl::StatusOr<std::string> output = Kubectl(words);
-  if (!output.ok()) return output.status();
-  Json json = Json::parse(*output, nullptr, /*allow_exceptions=*/false);
+  STELE_TRY_ASSIGN(const std::string output, Kubectl(words));
+  Json json = Json::parse(output, nullptr, /*allow_exceptions=*/false);
   if (!json.is_object()) return absl::UnavailableError("kubectl has printed no JSON");
   return json;
 }
@@ -35,9 +35,8 @@ absl::StatusOr<Json> Get(text::Strings words) {
 std::string StringOf(const Json& json) { return json.is_string() ? json.get<std::string>() : ""; }
 
 absl::Status ConfigureOnce(const std::string& image, bool is_dry_run) {
-  absl::StatusOr<Json> map = Get({"configmap", "kubeadm-config"});
-  if (!map.ok()) return map.status();
-  Json& configuration = (*map)["data"]["ClusterConfiguration"];
+  STELE_TRY_ASSIGN(Json map, Get({"configmap", "kubeadm-config"}));
+  Json& configuration = map["data"]["ClusterConfiguration"];
   const absl::StatusOr<std::string> changed =
       ConfigurationWithStele(StringOf(configuration), image);
   if (!changed.ok()) {
@@ -47,17 +46,16 @@ absl::Status ConfigureOnce(const std::string& image, bool is_dry_run) {
   if (is_dry_run || configuration == *changed) return absl::OkStatus();
   configuration = *changed;
   // It has its resource version, so another change in between is not lost.
-  return Kubectl({"replace", "--validate=false", "--filename=-"}, text::JsonText(*map)).status();
+  return Kubectl({"replace", "--validate=false", "--filename=-"}, text::JsonText(map)).status();
 }
 
 }  // namespace
 
 absl::StatusOr<std::vector<ApiServer>> ListApiServers() {
-  absl::StatusOr<Json> pods =
-      Get({"pods", "--selector=component=kube-apiserver,tier=control-plane"});
-  if (!pods.ok()) return pods.status();
+  STELE_TRY_ASSIGN(Json pods,
+                   Get({"pods", "--selector=component=kube-apiserver,tier=control-plane"}));
   std::vector<ApiServer> servers;
-  for (Json& pod : (*pods)["items"]) {
+  for (Json& pod : pods["items"]) {
     text::Strings words;
     for (const char* list : {"command", "args"}) {
       for (const Json& word : pod["spec"]["containers"][0][list]) words.push_back(StringOf(word));

@@ -9,6 +9,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/stele/values/yaml_text.h"
 
 namespace stele::kubeadm {
@@ -110,13 +111,12 @@ std::optional<std::string> FlagAmong(const std::vector<std::string>& words,
 }
 
 absl::StatusOr<Manifest> Manifest::Parse(const std::string& text) {
-  absl::StatusOr<Tree> pod = ParseDocument(text);
-  if (!pod.ok()) return pod.status();
-  const std::vector<Tree>& containers = ItemsAt(*pod, {"spec", "containers"});
+  STELE_TRY_ASSIGN(Tree pod, ParseDocument(text));
+  const std::vector<Tree>& containers = ItemsAt(pod, {"spec", "containers"});
   if (containers.empty() || ItemsAt(containers[0], {"command"}).empty()) {
     return absl::InvalidArgumentError("it is no Pod with a command");
   }
-  return Manifest(*std::move(pod));
+  return Manifest(std::move(pod));
 }
 
 std::string Manifest::Flag(const std::string& name) const {

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/base/url.h"
 #include "src/client/txn_builder.h"
 #include "src/command/go_text.h"
@@ -60,34 +61,32 @@ absl::Status AwaitApiServer(const Manifest& api, const std::string& servers) {
 }
 
 absl::Status PointApiServer(const NodeFiles& files, const std::string& servers) {
-  const absl::Status written = WriteManifest(kApiPath, WithServers(files.api, servers));
-  return written.ok() ? AwaitApiServer(files.api, servers) : written;
+  STELE_TRY(WriteManifest(kApiPath, WithServers(files.api, servers)));
+  return AwaitApiServer(files.api, servers);
 }
 
 // The leader refuses a switch for some seconds after etcd has had a client, or after another one.
 absl::Status Switch(const NodeFiles& files, FollowRequest::Action action, const std::string& what) {
   const std::unique_ptr<Store> stele = Store::OfStele(files);
-  const absl::StatusOr<client::Caller> caller = stele->Caller();
-  if (!caller.ok()) return caller.status();
+  STELE_TRY_ASSIGN(const client::Caller caller, stele->Caller());
   FollowRequest request;
   request.set_action(action);
   request.set_keeps_source(action == FollowRequest::PROMOTE);
   return Await(
       what,
       [&] {
-        return std::string(follow::Request(stele->session(), *caller, request).status().message());
+        return std::string(follow::Request(stele->session(), caller, request).status().message());
       },
       absl::Seconds(45));
 }
 
 absl::Status RemoveStele(const NodeFiles& files) {
-  absl::Status status = MoveFile(kSidePath, kRemovedSidePath);
-  if (status.ok()) status = AwaitStop("Stele", files.side_dir() + "/LOCK");
-  if (!status.ok()) return status;
-  const auto kept = SetAside(files.side_dir(), files.data_dir + "/stele-after-going-back");
-  if (!kept.ok()) return kept.status();
-  if (!kept->empty()) {
-    cli::Tell("Stele's data is in " + *kept + ". Delete it when you no longer need it.\n");
+  STELE_TRY(MoveFile(kSidePath, kRemovedSidePath));
+  STELE_TRY(AwaitStop("Stele", files.side_dir() + "/LOCK"));
+  STELE_TRY_ASSIGN(const auto kept,
+                   SetAside(files.side_dir(), files.data_dir + "/stele-after-going-back"));
+  if (!kept.empty()) {
+    cli::Tell("Stele's data is in " + kept + ". Delete it when you no longer need it.\n");
   }
   return RemoveFile(kRemovedSidePath);
 }
@@ -120,9 +119,8 @@ absl::StatusOr<Manifest> PlanSidePod(const NodeFiles& files, const std::string& 
     return absl::InvalidArgumentError("the first step needs Stele's image: add --image");
   }
   const std::unique_ptr<Store> etcd = Store::OfEtcd(files);
-  const absl::StatusOr<client::Caller> caller = etcd->Caller();
-  if (!caller.ok()) return caller.status();
-  const auto listed = caller->client->MemberList(/*linearizable=*/true, caller->options);
+  STELE_TRY_ASSIGN(const client::Caller caller, etcd->Caller());
+  const auto listed = caller.client->MemberList(/*linearizable=*/true, caller.options);
   if (!listed.ok()) {
     return absl::UnknownError(absl::StrCat("etcd does not answer: ", listed.status().message()));
   }
@@ -131,21 +129,20 @@ absl::StatusOr<Manifest> PlanSidePod(const NodeFiles& files, const std::string& 
   }
   absl::StatusOr<Manifest> side = SideManifest(files.etcd, *listed, image);
   if (!side.ok()) return side;
-  absl::Status status = ConfigureKubeadm(image, /*is_dry_run=*/true);
-  if (status.ok()) status = CheckOverrides(files.api, files.etcd, *side);
-  if (status.ok()) status = CheckRoom(files, *side);
-  if (!status.ok()) return status;
+  STELE_TRY(ConfigureKubeadm(image, /*is_dry_run=*/true));
+  STELE_TRY(CheckOverrides(files.api, files.etcd, *side));
+  STELE_TRY(CheckRoom(files, *side));
   return side;
 }
 
 absl::Status StartStele(const NodeFiles& files, const std::string& image, bool is_dry_run) {
   // Data of an earlier attempt belongs to another cluster.
   if (files.stage != Stage::kBeside && !is_dry_run && !image.empty()) {
-    if (absl::Status removed = RemoveStele(files); !removed.ok()) return removed;
+    STELE_TRY(RemoveStele(files));
   }
   const absl::StatusOr<Manifest> side = PlanSidePod(files, image);
   if (!side.ok() || is_dry_run) return side.status();
-  if (absl::Status written = WriteManifest(kSidePath, *side); !written.ok()) return written;
+  STELE_TRY(WriteManifest(kSidePath, *side));
   const std::string node = side->Flag("name");
   int refusals = 0;
   bool listens = false;
@@ -167,10 +164,10 @@ absl::Status StartStele(const NodeFiles& files, const std::string& image, bool i
 absl::Status RemoveEtcd(const NodeFiles& files) {
   const std::unique_ptr<Store> stele = Store::OfStele(files);
   const absl::StatusOr<client::Caller> caller = stele->Caller();
-  const auto followed = caller.ok() ? client::Follow(*caller, {}) : caller.status();
-  if (!followed.ok()) return followed.status();
+  STELE_TRY_ASSIGN(const auto followed,
+                   caller.ok() ? client::Follow(*caller, {}) : caller.status());
   absl::Status status;
-  if (!followed->plan().is_finished()) {
+  if (!followed.plan().is_finished()) {
     status = Switch(files, FollowRequest::FINISH, "etcd is frozen");
   }
   if (status.ok()) status = ConfigureKubeadm(files.side->image(), /*is_dry_run=*/false);
@@ -180,31 +177,28 @@ absl::Status RemoveEtcd(const NodeFiles& files) {
 // The other members then dial a closed port, but this one still reaches them.
 absl::Status AnnouncePeerUrls(const NodeFiles& files) {
   const std::unique_ptr<Store> stele = Store::OfStele(files);
-  const absl::StatusOr<client::Caller> caller = stele->Caller();
-  if (!caller.ok()) return caller.status();
-  const auto listed = caller->client->MemberList(/*linearizable=*/true, caller->options);
-  if (!listed.ok()) return listed.status();
+  STELE_TRY_ASSIGN(const client::Caller caller, stele->Caller());
+  STELE_TRY_ASSIGN(const auto listed,
+                   caller.client->MemberList(/*linearizable=*/true, caller.options));
   const auto own =
-      std::ranges::find(listed->members(), files.etcd.Flag("name"), &etcdserverpb::Member::name);
-  if (own == listed->members().end()) {
+      std::ranges::find(listed.members(), files.etcd.Flag("name"), &etcdserverpb::Member::name);
+  if (own == listed.members().end()) {
     return absl::NotFoundError("Stele has no member with this node's name");
   }
   const std::vector<std::string> urls =
       server::SplitList(files.etcd.Flag("initial-advertise-peer-urls"));
   if (std::ranges::is_permutation(urls, own->peerurls())) return absl::OkStatus();
-  return caller->client->MemberUpdate(own->id(), urls, caller->options).status();
+  return caller.client->MemberUpdate(own->id(), urls, caller.options).status();
 }
 
 absl::Status SwapData(const NodeFiles& files) {
   std::error_code ignored;
   if (!std::filesystem::exists(files.side_dir() + "/member", ignored)) return absl::OkStatus();
-  if (absl::Status stopped = AwaitStop("Stele", files.side_dir() + "/LOCK"); !stopped.ok()) {
-    return stopped;
-  }
-  const auto kept = SetAside(files.data_dir + "/member", files.data_dir + "/etcd-before-stele");
-  if (!kept.ok()) return kept.status();
-  if (!kept->empty()) {
-    cli::Tell("etcd's data is in " + *kept + ". Delete it when you no longer need it.\n");
+  STELE_TRY(AwaitStop("Stele", files.side_dir() + "/LOCK"));
+  STELE_TRY_ASSIGN(const auto kept,
+                   SetAside(files.data_dir + "/member", files.data_dir + "/etcd-before-stele"));
+  if (!kept.empty()) {
+    cli::Tell("etcd's data is in " + kept + ". Delete it when you no longer need it.\n");
   }
   absl::Status moved = MoveFile(files.side_dir() + "/member", files.data_dir + "/member");
   // The directory stays if it has anything but its lock.
@@ -265,22 +259,20 @@ absl::Status RunStep(Step step, const NodeFiles& files, const std::string& image
 
 absl::StatusOr<std::string> TakeTurn(const NodeFiles& files) {
   const std::unique_ptr<Store> stele = Store::OfStele(files);
-  const absl::StatusOr<client::Caller> caller = stele->Caller();
-  if (!caller.ok()) return caller.status();
-  client::Client& client = *caller->client;
+  STELE_TRY_ASSIGN(const client::Caller caller, stele->Caller());
+  client::Client& client = *caller.client;
   const std::string node = files.etcd.Flag("name");
-  const auto held = client.Range(client::GetOf(client::KeyRange::One(kTurnKey)), caller->options);
-  if (!held.ok()) return held.status();
-  if (!held->kvs().empty() && held->kvs(0).value() != node) return held->kvs(0).value();
-  const auto lease = client.LeaseGrant(kTurnSeconds, 0, caller->options);
-  if (!lease.ok()) return lease.status();
-  const auto taken = client::TxnBuilder()
-                         .When(client::ModRevisionOf(kTurnKey) ==
-                               (held->kvs().empty() ? 0 : held->kvs(0).mod_revision()))
-                         .Then(client::PutOf(kTurnKey, node, {.lease = lease->id()}))
-                         .Commit(client, caller->options);
-  if (!taken.ok()) return taken.status();
-  return taken->succeeded() ? "" : "another node";
+  STELE_TRY_ASSIGN(const auto held,
+                   client.Range(client::GetOf(client::KeyRange::One(kTurnKey)), caller.options));
+  if (!held.kvs().empty() && held.kvs(0).value() != node) return held.kvs(0).value();
+  STELE_TRY_ASSIGN(const auto lease, client.LeaseGrant(kTurnSeconds, 0, caller.options));
+  STELE_TRY_ASSIGN(const auto taken,
+                   client::TxnBuilder()
+                       .When(client::ModRevisionOf(kTurnKey) ==
+                             (held.kvs().empty() ? 0 : held.kvs(0).mod_revision()))
+                       .Then(client::PutOf(kTurnKey, node, {.lease = lease.id()}))
+                       .Commit(client, caller.options));
+  return taken.succeeded() ? "" : "another node";
 }
 
 void EndTurn(const NodeFiles& files) {

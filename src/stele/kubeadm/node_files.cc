@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/base/file_replacement.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/base/text/text_file.h"
 #include "src/command/system/files.h"
@@ -20,9 +21,8 @@ namespace {
 bool Exists(const std::string& path) { return access(path.c_str(), F_OK) == 0; }
 
 absl::StatusOr<Manifest> ReadManifest(const std::string& path) {
-  const absl::StatusOr<std::string> text = text::ReadTextFile(path);
-  if (!text.ok()) return text.status();
-  absl::StatusOr<Manifest> manifest = Manifest::Parse(*text);
+  STELE_TRY_ASSIGN(const std::string text, text::ReadTextFile(path));
+  absl::StatusOr<Manifest> manifest = Manifest::Parse(text);
   if (manifest.ok()) return manifest;
   return absl::InvalidArgumentError(absl::StrCat(path, ": ", manifest.status().message()));
 }
@@ -64,22 +64,19 @@ absl::StatusOr<NodeFiles> ReadNodeFiles() {
         Exists(kApiPath) ? kEtcdPath : kApiPath,
         " is missing; run this on a control plane node whose etcd is a Pod of kubeadm"));
   }
-  if (absl::Status single = CheckNoCopies(); !single.ok()) return single;
-  absl::StatusOr<Manifest> api = ReadManifest(kApiPath);
-  if (!api.ok()) return api.status();
-  absl::StatusOr<Manifest> etcd =
-      ReadManifest(Exists(kRemovedEtcdPath) ? kRemovedEtcdPath : kEtcdPath);
-  if (!etcd.ok()) return etcd.status();
+  STELE_TRY(CheckNoCopies());
+  STELE_TRY_ASSIGN(Manifest api, ReadManifest(kApiPath));
+  STELE_TRY_ASSIGN(Manifest etcd,
+                   ReadManifest(Exists(kRemovedEtcdPath) ? kRemovedEtcdPath : kEtcdPath));
   std::optional<Manifest> side;
   if (Exists(kSidePath) || Exists(kRemovedSidePath)) {
-    absl::StatusOr<Manifest> read = ReadManifest(Exists(kSidePath) ? kSidePath : kRemovedSidePath);
-    if (!read.ok()) return read.status();
-    side = *std::move(read);
+    STELE_TRY_ASSIGN(Manifest read, ReadManifest(Exists(kSidePath) ? kSidePath : kRemovedSidePath));
+    side = std::move(read);
   }
   absl::Status status;
   const auto on_node = [&](const char* flag) {
-    const std::optional<std::string> path = etcd->HostPath(etcd->Flag(flag));
-    if (etcd->Flag(flag).empty() || !path) {
+    const std::optional<std::string> path = etcd.HostPath(etcd.Flag(flag));
+    if (etcd.Flag(flag).empty() || !path) {
       status.Update(absl::FailedPreconditionError(absl::StrCat(
           "etcd's manifest has no --", flag, " on a hostPath volume, unlike those of kubeadm")));
     }
@@ -91,8 +88,8 @@ absl::StatusOr<NodeFiles> ReadNodeFiles() {
   tls.certificate_file = on_node("peer-cert-file");
   tls.key_file = on_node("peer-key-file");
   if (!status.ok()) return status;
-  return NodeFiles{StageOf(data_dir), *std::move(api), *std::move(etcd),
-                   std::move(side),   data_dir,        tls};
+  return NodeFiles{StageOf(data_dir), std::move(api), std::move(etcd),
+                   std::move(side),   data_dir,       tls};
 }
 
 absl::Status WriteManifest(const std::string& path, const Manifest& manifest) {
@@ -125,7 +122,7 @@ absl::StatusOr<std::string> SetAside(const std::string& directory, const std::st
   if (!Exists(directory)) return "";
   std::string name = stem;
   for (int number = 2; Exists(name); ++number) name = absl::StrCat(stem, "-", number);
-  if (absl::Status moved = MoveFile(directory, name); !moved.ok()) return moved;
+  STELE_TRY(MoveFile(directory, name));
   return name;
 }
 

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/base/keeper_mark.h"
 #include "src/base/status/follow_findings.h"
+#include "src/base/status_macros.h"
 #include "src/base/url.h"
 #include "src/client/blocking_connection.h"
 #include "src/stele/kubeadm/kubectl.h"
@@ -127,9 +128,8 @@ std::unique_ptr<Store> Store::OfEtcd(const NodeFiles& files) {
 }
 
 absl::StatusOr<client::Caller> Store::Caller() {
-  const absl::StatusOr<client::Client*> client = session_.client();
-  if (!client.ok()) return client.status();
-  return client::Caller{*client, session_.call_options()};
+  STELE_TRY_ASSIGN(client::Client* const client, session_.client());
+  return client::Caller{client, session_.call_options()};
 }
 
 std::string SideServers(const Manifest& side) {

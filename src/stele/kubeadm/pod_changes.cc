@@ -9,6 +9,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "src/base/status_macros.h"
 #include "src/base/url.h"
 
 namespace stele::kubeadm {
@@ -151,13 +152,12 @@ Manifest WithServers(Manifest api, const std::string& servers) {
 
 absl::StatusOr<std::string> ConfigurationWithStele(const std::string& text,
                                                    const std::string& image) {
-  absl::StatusOr<Tree> configuration = ParseDocument(text);
-  if (!configuration.ok()) return configuration.status();
-  if (FieldAt(*configuration, {"etcd", "external"}) != nullptr) {
+  STELE_TRY_ASSIGN(Tree configuration, ParseDocument(text));
+  if (FieldAt(configuration, {"etcd", "external"}) != nullptr) {
     return absl::FailedPreconditionError("it names an external etcd");
   }
-  const bool has_map_of_flags = TextAt(*configuration, {"apiVersion"}).ends_with("/v1beta3");
-  Tree& local = MakeField(*configuration, {"etcd", "local"});
+  const bool has_map_of_flags = TextAt(configuration, {"apiVersion"}).ends_with("/v1beta3");
+  Tree& local = MakeField(configuration, {"etcd", "local"});
   const std::size_t name = image.find(kImageName);
   SetText(MakeField(local, {"imageRepository"}), image.substr(0, name));
   SetText(MakeField(local, {"imageTag"}), image.substr(name + sizeof(kImageName) - 1));
@@ -173,7 +173,7 @@ absl::StatusOr<std::string> ConfigurationWithStele(const std::string& text,
   set(kFormatFlag, "etcd");
   // An upgrade lists only the node itself, so a member that lost its data would bootstrap.
   set("initial-cluster-state", "existing");
-  return DocumentText(*configuration);
+  return DocumentText(configuration);
 }
 
 }  // namespace stele::kubeadm

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/time_text.h"
 #include "src/command/runner.h"
 #include "src/storage/archive/s3_credentials.h"
@@ -72,28 +73,26 @@ absl::StatusOr<archive::Inventory> ReadInventory(const stelepb::BackupConfig& co
   const auto on_note = [once = std::make_shared<std::once_flag>()](const absl::Status& status) {
     std::call_once(*once, WarnOfNote, status);
   };
-  const absl::StatusOr<archive::Location> location =
-      archive::OpenLocation(config, {.attempts = 12,
-                                     .trusts_credentials_file = is_local,
-                                     .on_outage = on_outage,
-                                     .on_note = on_note});
-  if (!location.ok()) return location.status();
-  return archive::Inventory::Read(*location);
+  STELE_TRY_ASSIGN(const archive::Location location,
+                   archive::OpenLocation(config, {.attempts = 12,
+                                                  .trusts_credentials_file = is_local,
+                                                  .on_outage = on_outage,
+                                                  .on_note = on_note}));
+  return archive::Inventory::Read(location);
 }
 
 absl::StatusOr<archive::Inventory> ReadInventory(const std::string& url,
                                                  const ArchiveFlags& flags) {
   stelepb::BackupConfig config;
   config.set_url(url);
-  if (absl::Status valid = flags.Fill(&config); !valid.ok()) return valid;
+  STELE_TRY(flags.Fill(&config));
   return ReadInventory(config, /*is_local=*/true);
 }
 
 absl::StatusOr<archive::ArchiveChain> ChooseLine(const archive::Inventory& inventory,
                                                  const std::string& id) {
-  absl::StatusOr<archive::ChosenArchive> chosen = inventory.Choose(id);
-  if (!chosen.ok()) return chosen.status();
-  const std::string& taken = chosen->archive.id();
+  STELE_TRY_ASSIGN(archive::ChosenArchive chosen, inventory.Choose(id));
+  const std::string& taken = chosen.archive.id();
   if (id.empty() && inventory.lineage.Standings().at(taken) != archive::Standing::kProduction) {
     Warn(
         absl::StrCat("the cluster went on in an archive that has no checkpoint, so this uses the "
@@ -112,7 +111,7 @@ absl::StatusOr<archive::ArchiveChain> ChooseLine(const archive::Inventory& inven
                       "production, give --archive-id ",
                       origin.parent()));
   }
-  return archive::ArchiveChain(*std::move(chosen), inventory.lineage);
+  return archive::ArchiveChain(std::move(chosen), inventory.lineage);
 }
 
 absl::StatusOr<archive::Point> ParseArchivePoint(const std::string& text, const std::string& flag) {

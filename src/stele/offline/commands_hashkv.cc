@@ -11,6 +11,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "src/base/status_macros.h"
 #include "src/command/command.h"
 #include "src/command/exit_status.h"
 #include "src/command/rows.h"
@@ -41,7 +42,7 @@ std::string FileHashText(Format format, const storage::KvHash& hash) {
 absl::Status HashFile(std::int64_t revision, Session& session,
                       const std::vector<std::string>& arguments) {
   if (arguments.size() != 1) return Failure(kExitError, "hashkv requires exactly one file");
-  if (absl::Status refused = session.Refuse(Format::kProtobuf); !refused.ok()) return refused;
+  STELE_TRY(session.Refuse(Format::kProtobuf));
   std::error_code error;
   const std::string path = std::filesystem::canonical(arguments[0], error);
   if (error) return Failure(kExitError, absl::StrCat(arguments[0], ": ", error.message()));
@@ -56,10 +57,9 @@ absl::Status HashFile(std::int64_t revision, Session& session,
   }
   storage::PosixFileSystem fs;
   const absl::Cleanup remove_work_dir = [&] { fs.RemoveTree(work_dir).IgnoreError(); };
-  const absl::StatusOr<storage::KvHash> hash =
-      storage::HashBackupKeyValues(&fs, path, revision, work_dir);
-  if (!hash.ok()) return hash.status();
-  Session::Write(FileHashText(session.format(), *hash));
+  STELE_TRY_ASSIGN(const storage::KvHash hash,
+                   storage::HashBackupKeyValues(&fs, path, revision, work_dir));
+  Session::Write(FileHashText(session.format(), hash));
   return absl::OkStatus();
 }
 

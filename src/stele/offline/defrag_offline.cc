@@ -6,6 +6,7 @@
 #include <cstdio>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/command/exit_status.h"
 #include "src/command/runner.h"
 #include "src/storage/engine/rocks_engine.h"
@@ -41,21 +42,17 @@ absl::Status ReclaimSpaceIn(const std::string& given) {
   if (!fs.Exists(absl::StrCat(data_dir, "/member/store/", server::kStorePointerName))) {
     return absl::NotFoundError("it has no store; give the --data-dir of a stopped steled");
   }
-  const auto locked = server::DataDir::Open(&fs, data_dir);
-  if (!locked.ok()) return locked.status();
-  const absl::StatusOr<std::string> name = server::StoreInForce(&fs, (*locked)->store());
-  if (!name.ok()) return name.status();
-  const std::string store = absl::StrCat((*locked)->store(), "/", *name);
+  STELE_TRY_ASSIGN(const auto locked, server::DataDir::Open(&fs, data_dir));
+  STELE_TRY_ASSIGN(const std::string name, server::StoreInForce(&fs, locked->store()));
+  const std::string store = absl::StrCat(locked->store(), "/", name);
   if (!fs.Exists(store + "/CURRENT")) {
     return absl::DataLossError("its store is incomplete; start the member, so that it is repaired");
   }
-  const auto engine = storage::OpenRocksEngine(store, {});
-  if (!engine.ok()) return engine.status();
-  absl::Status status = FinishCompactions(&fs, **locked, engine->get());
-  if (status.ok()) status = (*engine)->Flush();
-  if (!status.ok()) return status;
+  STELE_TRY_ASSIGN(const auto engine, storage::OpenRocksEngine(store, {}));
+  STELE_TRY(FinishCompactions(&fs, *locked, engine.get()));
+  STELE_TRY(engine->Flush());
   std::atomic<bool> cancelled = false;
-  return (*engine)->ReclaimSpace(&cancelled);
+  return engine->ReclaimSpace(&cancelled);
 }
 
 }  // namespace

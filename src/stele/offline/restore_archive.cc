@@ -2,6 +2,7 @@
 
 #include <iostream>
 
+#include "src/base/status_macros.h"
 #include "src/command/exit_status.h"
 #include "src/storage/posix_file_system.h"
 
@@ -38,23 +39,20 @@ absl::Status ArchiveRestore::CheckUnused() const {
 absl::StatusOr<server::RestoredMember> ArchiveRestore::Run(const std::string& url,
                                                            const server::RestoreRequest& request,
                                                            bool bumps) const {
-  const absl::StatusOr<archive::Point> point = ParseArchivePoint(to_);
-  if (!point.ok()) return point.status();
+  STELE_TRY_ASSIGN(const archive::Point point, ParseArchivePoint(to_));
   stelepb::BackupConfig config;
   config.set_url(url);
-  if (absl::Status valid = access_.Fill(&config); !valid.ok()) return valid;
-  const absl::StatusOr<archive::Inventory> inventory = ReadInventory(config, /*is_local=*/true);
-  if (!inventory.ok()) return inventory.status();
-  absl::StatusOr<archive::ArchiveChain> line = ChooseLine(*inventory, archive_id_);
-  if (!line.ok()) return line.status();
+  STELE_TRY(access_.Fill(&config));
+  STELE_TRY_ASSIGN(const archive::Inventory inventory, ReadInventory(config, /*is_local=*/true));
+  STELE_TRY_ASSIGN(archive::ArchiveChain line, ChooseLine(inventory, archive_id_));
   const archive::RestoreChoices choices = {
-      *point, bumps, is_drill_ ? config.url() : "",
+      point, bumps, is_drill_ ? config.url() : "",
       !is_drill_ && !makes_new_cas_ && request.members.size() == 1, wants_old_users_};
   storage::PosixFileSystem fs;
   server::LocalDisk disk(&fs);
   ReplayProgress progress;
   const absl::StatusOr<archive::RestoredPoint> restored =
-      archive::RestoreArchive(*inventory, &*line, choices, &disk, request, progress.Options());
+      archive::RestoreArchive(inventory, &line, choices, &disk, request, progress.Options());
   progress.Clear();
   if (!restored.ok()) return restored.status();
   std::cerr << "Restored " << archive::Describe(restored->position) << ".\n";

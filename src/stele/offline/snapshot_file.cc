@@ -5,6 +5,7 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/command/exit_status.h"
 #include "src/storage/posix_file_system.h"
 
@@ -12,7 +13,7 @@ namespace stele::cli {
 namespace {
 
 absl::Status PutInPlace(storage::FileSystem* fs, const std::string& part, const std::string& path) {
-  if (absl::Status renamed = fs->Rename(part, path); !renamed.ok()) return renamed;
+  STELE_TRY(fs->Rename(part, path));
   const std::string dir = std::filesystem::path(path).parent_path();
   return fs->SyncDir(dir.empty() ? "." : dir);
 }

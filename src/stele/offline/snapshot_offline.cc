@@ -6,6 +6,7 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/command/exit_status.h"
 #include "src/command/progress.h"
 #include "src/stele/offline/snapshot_file.h"
@@ -20,18 +21,16 @@ constexpr std::size_t kPieceBytes = std::size_t{1} << 20U;
 
 absl::Status WriteBackup(storage::FileSystem* fs, storage::BackupSource* source,
                          const std::string& path) {
-  const auto file = storage::SyncedFile::Create(fs, path);
-  if (!file.ok()) return file.status();
+  STELE_TRY_ASSIGN(const auto file, storage::SyncedFile::Create(fs, path));
   Progress progress("saving snapshot", static_cast<std::int64_t>(source->content_bytes()),
                     Progress::Unit::kBytes);
-  while ((*file)->size() < source->content_bytes()) {
-    const absl::StatusOr<std::string> piece = source->Read(kPieceBytes);
-    if (!piece.ok()) return piece.status();
-    if (absl::Status written = (*file)->Append(*piece); !written.ok()) return written;
-    progress.Advance(static_cast<std::int64_t>(piece->size()));
+  while (file->size() < source->content_bytes()) {
+    STELE_TRY_ASSIGN(const std::string piece, source->Read(kPieceBytes));
+    STELE_TRY(file->Append(piece));
+    progress.Advance(static_cast<std::int64_t>(piece.size()));
   }
-  const absl::Status status = (*file)->Append(source->Hash());
-  return status.ok() ? (*file)->Finish() : status;
+  STELE_TRY(file->Append(source->Hash()));
+  return file->Finish();
 }
 
 // Data is often set aside because it is damaged, and copying a table file does not check it.
@@ -45,21 +44,18 @@ absl::Status SavePart(storage::FileSystem* fs, const std::string& data_dir,
                       const std::string& part) {
   // Only a save to the same file, which the caller's lock excludes, uses this name.
   const std::string work_dir = part + ".work";
-  absl::Status status = fs->RemoveTree(work_dir);
-  if (status.ok()) status = fs->CreateDir(work_dir);
-  if (!status.ok()) return status;
+  STELE_TRY(fs->RemoveTree(work_dir));
+  STELE_TRY(fs->CreateDir(work_dir));
   const absl::Cleanup remove_work = [&] { fs->RemoveTree(work_dir).IgnoreError(); };
-  const absl::StatusOr<server::OfflineBackup> backup =
-      server::OpenOfflineBackup(fs, data_dir, work_dir);
-  if (!backup.ok()) return backup.status();
-  status = WriteBackup(fs, backup->source.get(), part);
-  if (status.ok()) status = CheckBackup(fs, part, backup->source->content_bytes());
-  if (!status.ok()) return status;
+  STELE_TRY_ASSIGN(const server::OfflineBackup backup,
+                   server::OpenOfflineBackup(fs, data_dir, work_dir));
+  STELE_TRY(WriteBackup(fs, backup.source.get(), part));
+  STELE_TRY(CheckBackup(fs, part, backup.source->content_bytes()));
   std::string note =
-      absl::StrCat("The snapshot is at revision ", backup->source->header().revision());
-  if (backup->unconfirmed_entries > 0) {
-    absl::StrAppend(&note, " and includes WAL entries not known to be committed: ",
-                    backup->unconfirmed_entries);
+      absl::StrCat("The snapshot is at revision ", backup.source->header().revision());
+  if (backup.unconfirmed_entries > 0) {
+    absl::StrAppend(
+        &note, " and includes WAL entries not known to be committed: ", backup.unconfirmed_entries);
   }
   std::fprintf(stderr, "%s\n", note.c_str());
   return absl::OkStatus();

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/base/quota_names.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/json_fields.h"
 #include "src/base/text/printable.h"
 #include "src/command/own_grants.h"
@@ -110,9 +111,8 @@ absl::StatusOr<StoredQuota> ReadQuota(const client::Caller& caller, const QuotaN
   if (!listed.ok()) return ExplainNoQuotas(listed.status());
   StoredQuota stored;
   if (listed->settings().empty() || listed->settings(0).name() != QuotaSetting(name)) return stored;
-  const absl::StatusOr<stelepb::QuotasResponse> all = client::Quotas(caller);
-  if (!all.ok()) return all.status();
-  for (const stelepb::QuotaUse& use : all->quotas()) {
+  STELE_TRY_ASSIGN(const stelepb::QuotasResponse all, client::Quotas(caller));
+  for (const stelepb::QuotaUse& use : all.quotas()) {
     if (use.is_user() == name.is_user && use.name() == name.name) stored.use = use;
   }
   stored.use.mutable_limits()->ParseFromString(listed->settings(0).value());
@@ -158,29 +158,26 @@ class SetCommand {
 
   absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
                    const cli::Arguments& arguments) const {
-    const absl::StatusOr<QuotaName> name = subject_.Name(arguments);
-    if (!name.ok()) return name.status();
-    absl::StatusOr<StoredQuota> stored = ReadQuota(caller, *name);
+    STELE_TRY_ASSIGN(const QuotaName name, subject_.Name(arguments));
+    absl::StatusOr<StoredQuota> stored = ReadQuota(caller, name);
     if (!stored.ok()) return stored.status();
     Limits limits = stored->use.limits();
-    if (absl::Status valid = ApplyFlags(*name, &limits); !valid.ok()) return valid;
+    STELE_TRY(ApplyFlags(name, &limits));
     stelepb::SettingChange change;
-    change.set_name(QuotaSetting(*name));
+    change.set_name(QuotaSetting(name));
     change.set_value(limits.SerializeAsString());
     change.set_check_version(true);
-    const auto keys = name->is_user
-                          ? absl::NotFoundError("")
-                          : caller.client->Range(client::GetOf(client::KeyRange::Prefix(name->name),
-                                                               {.count_only = true}),
-                                                 caller.options);
+    const auto keys =
+        name.is_user ? absl::NotFoundError("")
+                     : caller.client->Range(
+                           client::GetOf(client::KeyRange::Prefix(name.name), {.count_only = true}),
+                           caller.options);
     cli::Progress progress("counting keys", keys.ok() ? keys->count() : 0);
     // Each change counts some of the keys that were there before.
     for (std::int64_t counted = 0;;) {
       change.set_if_version(stored->version);
-      if (const auto changed = client::ChangeSetting(caller, change); !changed.ok()) {
-        return changed.status();
-      }
-      stored = ReadQuota(caller, *name);
+      STELE_TRY(client::ChangeSetting(caller, change).status());
+      stored = ReadQuota(caller, name);
       if (!stored.ok()) return stored.status();
       if (!stored->use.is_counting()) break;
       progress.Advance(stored->use.keys() - std::exchange(counted, stored->use.keys()));
@@ -224,23 +221,19 @@ class DeleteCommand {
 
   absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
                    const cli::Arguments& arguments) const {
-    const absl::StatusOr<QuotaName> name = subject_.Name(arguments);
-    if (!name.ok()) return name.status();
-    const absl::StatusOr<StoredQuota> stored = ReadQuota(caller, *name);
-    if (!stored.ok()) return stored.status();
-    if (stored->version == 0) {
+    STELE_TRY_ASSIGN(const QuotaName name, subject_.Name(arguments));
+    STELE_TRY_ASSIGN(const StoredQuota stored, ReadQuota(caller, name));
+    if (stored.version == 0) {
       return cli::Failure(cli::kExitError,
-                          absl::StrCat("there is no quota for ", text::Quoted(name->name),
+                          absl::StrCat("there is no quota for ", text::Quoted(name.name),
                                        "; see `stele quota list`"));
     }
     stelepb::SettingChange change;
-    change.set_name(QuotaSetting(*name));
+    change.set_name(QuotaSetting(name));
     change.set_remove(true);
-    if (const auto changed = client::ChangeSetting(caller, change); !changed.ok()) {
-      return changed.status();
-    }
+    STELE_TRY(client::ChangeSetting(caller, change).status());
     cli::PrintResult("The quota is deleted.\n",
-                     {{name->is_user ? "user" : "prefix", text::Printable(name->name)}});
+                     {{name.is_user ? "user" : "prefix", text::Printable(name.name)}});
     return absl::OkStatus();
   }
 

@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "src/base/pki/client_files.h"
+#include "src/base/status_macros.h"
 #include "src/client/boot_time.h"
 #include "src/client/txn_builder.h"
 #include "src/command/listing.h"
@@ -39,7 +40,7 @@ class DrainRun {
         target_(std::move(target)) {}
 
   absl::Status Drain(const std::string& note) {
-    if (absl::Status found = Begin(); !found.ok()) return found;
+    STELE_TRY(Begin());
     const service::Drain drain = {note, absl::FromUnixMillis(absl::ToUnixMillis(absl::Now())), "",
                                   target_.Scope()};
     const std::string message = note.empty() ? "drain" : "drain: " + note;
@@ -150,9 +151,8 @@ class DrainRun {
   }
 
   absl::Status Read() {
-    absl::StatusOr<ServiceSurvey> survey = SurveyServices(caller_, {domain_, target_.service});
-    if (!survey.ok()) return survey.status();
-    survey_ = *std::move(survey);
+    STELE_TRY_ASSIGN(ServiceSurvey survey, SurveyServices(caller_, {domain_, target_.service}));
+    survey_ = std::move(survey);
     for (const InstanceStatus& each : InstancesOf(target_, survey_.keys, survey_.instances)
                                           .value_or(std::vector<InstanceStatus>())) {
       keys_.insert(each.key);
@@ -166,9 +166,8 @@ class DrainRun {
   // Returns whether the conditions held. The history keeps the user and the message.
   absl::StatusOr<bool> Commit(const etcdserverpb::TxnRequest& txn,
                               const std::string& message) const {
-    const auto response = client::CommitOrTxn(caller_, txn, message);
-    if (!response.ok()) return response.status();
-    return response->succeeded();
+    STELE_TRY_ASSIGN(const auto response, client::CommitOrTxn(caller_, txn, message));
+    return response.succeeded();
   }
 
   // Commits one transaction for each instance, and plans it again if the instance has changed.
@@ -182,10 +181,9 @@ class DrainRun {
       for (const InstanceStatus& each : instances_) {
         if (done.contains(each.key)) continue;
         const Plan txn = plan(each, survey_.keys.instances.at(each.key));
-        const absl::StatusOr<bool> has_held = txn ? Commit(*txn, message) : true;
-        if (!has_held.ok()) return has_held.status();
-        if (*has_held) done.insert(each.key);
-        is_complete &= *has_held;
+        STELE_TRY_ASSIGN(const bool has_held, txn ? Commit(*txn, message) : true);
+        if (has_held) done.insert(each.key);
+        is_complete &= has_held;
       }
       if (absl::Status read = Read(); !read.ok() || is_complete) return read;
     }
@@ -301,7 +299,7 @@ class DrainCommand {
 
   absl::Status Run(cli::Session& session, const client::Caller& caller,
                    const cli::Arguments& arguments) const {
-    if (absl::Status valid = domain_.Validate(); !valid.ok()) return valid;
+    STELE_TRY(domain_.Validate());
     if (host_.empty() ? arguments.size() != 2 || arguments[1].empty() : arguments.size() > 1) {
       return BadUsage("name a service and the name or address of its instance, or give --host");
     }
@@ -309,12 +307,11 @@ class DrainCommand {
     DrainTarget target = {.host = absl::AsciiStrToLower(host_)};
     if (arguments.size() == 2) target.instance = arguments[1];
     if (!arguments.empty()) {
-      const absl::StatusOr<Strings> path = domain_.PathOf(arguments[0]);
-      if (!path.ok()) return path.status();
-      if (path->size() != 1) {
+      STELE_TRY_ASSIGN(const Strings path, domain_.PathOf(arguments[0]));
+      if (path.size() != 1) {
         return BadUsage(Quoted(arguments[0]) + " must be the name of a service");
       }
-      target.service = path->front();
+      target.service = path.front();
     }
     DrainRun run(session, caller, domain_.value(), std::move(target));
     return kDrains ? run.Drain(note_) : run.Undrain();

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/nearest.h"
 #include "src/base/text/time_text.h"
 #include "src/client/boot_time.h"
@@ -71,15 +72,12 @@ class SelectionFlags {
   bool shows_all() const { return shows_all_; }
 
   absl::StatusOr<Selection> Parse(cli::Session& session, const Strings& arguments) const {
-    if (absl::Status valid = domain_.Validate(); !valid.ok()) return valid;
-    const absl::StatusOr<Strings> path =
-        arguments.empty() ? Strings() : domain_.PathOf(arguments[0]);
-    if (!path.ok()) return path.status();
-    const absl::StatusOr<Strings> tags = ParseTags(tags_);
-    if (!tags.ok()) return tags.status();
-    const auto client = session.client();
-    if (!client.ok()) return client.status();
-    return Selection{{*client}, domain_.value(), *path, *tags};
+    STELE_TRY(domain_.Validate());
+    STELE_TRY_ASSIGN(const Strings path,
+                     arguments.empty() ? Strings() : domain_.PathOf(arguments[0]));
+    STELE_TRY_ASSIGN(const Strings tags, ParseTags(tags_));
+    STELE_TRY_ASSIGN(const auto client, session.client());
+    return Selection{{client}, domain_.value(), path, tags};
   }
 
  private:
@@ -186,9 +184,8 @@ absl::Status ListStates(cli::Session& session, const Selection& selection) {
 
 absl::Status List(const SelectionFlags& flags, cli::Session& session, const Strings& arguments) {
   if (arguments.size() > 1) return BadUsage("service list takes at most one service name");
-  const absl::StatusOr<Selection> selection = flags.Parse(session, arguments);
-  if (!selection.ok()) return selection.status();
-  return flags.shows_all() ? ListStates(session, *selection) : ListReady(session, *selection);
+  STELE_TRY_ASSIGN(const Selection selection, flags.Parse(session, arguments));
+  return flags.shows_all() ? ListStates(session, selection) : ListReady(session, selection);
 }
 
 // A line with `sign` for each instance that is in `records` and not in `others`.
@@ -317,13 +314,12 @@ absl::Status Watch(const SelectionFlags& flags, cli::Session& session, const Str
   if (arguments.size() != 1) return BadUsage("service watch takes one service name");
   for (const cli::Format format :
        {cli::Format::kFields, cli::Format::kProtobuf, cli::Format::kTable}) {
-    if (absl::Status refused = session.Refuse(format); !refused.ok()) return refused;
+    STELE_TRY(session.Refuse(format));
   }
   cli::Interrupt::Block();
   const supervisor::Wakeups wakeups;
-  const absl::StatusOr<Selection> selection = flags.Parse(session, arguments);
-  if (!selection.ok()) return selection.status();
-  return (flags.shows_all() ? WatchStates : WatchReady)(session, *selection, wakeups);
+  STELE_TRY_ASSIGN(const Selection selection, flags.Parse(session, arguments));
+  return (flags.shows_all() ? WatchStates : WatchReady)(session, selection, wakeups);
 }
 
 template <auto kRun>

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 #include "src/stele/service/command_parts.h"
 #include "src/stele/service/commands.h"
 #include "src/stele/service/service_text.h"
@@ -45,20 +46,20 @@ std::vector<status::Finding> ServiceFindings(const client::Caller& caller) {
 }
 
 absl::StatusOr<Json> ServicesJson(const client::Caller& caller, const std::string& domain) {
-  const auto survey = SurveyServices(caller, {.domain = domain, .reads_stamps = true});
-  if (!survey.ok()) return survey.status();
+  STELE_TRY_ASSIGN(const auto survey,
+                   SurveyServices(caller, {.domain = domain, .reads_stamps = true}));
   Json answer = {{"services", Json::array()},
-                 {"instances", StatesJson(survey->instances)},
+                 {"instances", StatesJson(survey.instances)},
                  {"drained_hosts", Json::array()},
-                 {"is_partial", survey->is_partial},
-                 {"warnings", WarningsOf(*survey)}};
-  for (const auto& [name, summary] : Summarize(survey->instances)) {
+                 {"is_partial", survey.is_partial},
+                 {"warnings", WarningsOf(survey)}};
+  for (const auto& [name, summary] : Summarize(survey.instances)) {
     Json counts = Json::object();
     for (const auto& [state, count] : summary.counts) counts[NameOf(state)] = count;
     answer["services"].push_back(
         {{"name", name}, {"is_down", summary.is_down}, {"counts", counts}});
   }
-  for (const auto& [host, drain] : survey->keys.host_drains) {
+  for (const auto& [host, drain] : survey.keys.host_drains) {
     answer["drained_hosts"].push_back({{"host", Printable(host)},
                                        {"note", Printable(drain.note)},
                                        {"since", text::ToJson(drain.since)}});
@@ -67,13 +68,12 @@ absl::StatusOr<Json> ServicesJson(const client::Caller& caller, const std::strin
 }
 
 absl::StatusOr<Json> HealthJson(const client::Caller& caller, const std::string& domain) {
-  const auto survey = SurveyServices(caller, {domain});
-  if (!survey.ok()) return survey.status();
+  STELE_TRY_ASSIGN(const auto survey, SurveyServices(caller, {domain}));
   Json list = Json::array();
-  for (const InstanceStatus& each : survey->instances) {
+  for (const InstanceStatus& each : survey.instances) {
     if (each.state > State::kFailing) continue;
     Json& item = list.emplace_back(RecordJson(each.record));
-    if (!survey->keys.instances.at(each.key).report) continue;
+    if (!survey.keys.instances.at(each.key).report) continue;
     const bool is_ready = each.state == State::kReady;
     item["health"] = is_ready                        ? "healthy"
                      : each.state == State::kFailing ? "unhealthy"
@@ -86,20 +86,19 @@ absl::StatusOr<Json> HealthJson(const client::Caller& caller, const std::string&
 absl::StatusOr<Json> TimelineJson(const client::Caller& caller, const std::string& domain,
                                   const std::string& service) {
   constexpr std::size_t kShown = 100;
-  const auto survey = SurveyServices(caller, {domain, service});
-  if (!survey.ok()) return survey.status();
-  const auto recent = ReadRecentChanges(caller, *survey, absl::Now() - absl::Hours(24), 3);
-  if (!recent.ok()) return recent.status();
+  STELE_TRY_ASSIGN(const auto survey, SurveyServices(caller, {domain, service}));
+  STELE_TRY_ASSIGN(const auto recent,
+                   ReadRecentChanges(caller, survey, absl::Now() - absl::Hours(24), 3));
   Json changes = Json::array();
-  for (const StateChange& change : TimelineOf(survey->keys, *recent)) {
+  for (const StateChange& change : TimelineOf(survey.keys, recent)) {
     if (!service.empty() && change.status.record.service() != service) continue;
-    if (!survey->MayRead(change.status.key) || changes.size() == kShown) continue;
+    if (!survey.MayRead(change.status.key) || changes.size() == kShown) continue;
     Json& item = changes.emplace_back(StatesJson({change.status})[0]);
     item["since"] = text::ToJson(change.stamp.time);
     item["user"] = Printable(change.stamp.user);
     item["revision"] = change.revision;
   }
-  return Json{{"changes", changes}, {"has_history", !recent->is_unsupported}};
+  return Json{{"changes", changes}, {"has_history", !recent.is_unsupported}};
 }
 
 }  // namespace stele::service

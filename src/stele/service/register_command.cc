@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/stele/service/command_parts.h"
 #include "src/stele/service/commands.h"
 #include "src/stele/service/registration_claim.h"
@@ -62,19 +63,16 @@ class RegisterCommand {
   }
 
   absl::Status Run(cli::Session& session, const Strings& arguments) const {
-    if (absl::Status valid = domain_.Validate(); !valid.ok()) return valid;
-    const absl::StatusOr<client::ServiceInstance> instance = ParseInstance(arguments);
-    if (!instance.ok()) return instance.status();
-    const absl::StatusOr<int64_t> ttl = RegistrationTtlSeconds(ttl_);
-    if (!ttl.ok()) return ttl.status();
+    STELE_TRY(domain_.Validate());
+    STELE_TRY_ASSIGN(const client::ServiceInstance instance, ParseInstance(arguments));
+    STELE_TRY_ASSIGN(const int64_t ttl, RegistrationTtlSeconds(ttl_));
     supervisor::Options options = options_;
     options.command.assign(arguments.begin() + 2, arguments.end());
-    if (absl::Status valid = options.Validate(); !valid.ok()) return valid;
+    STELE_TRY(options.Validate());
     supervisor::Wakeups::BlockStopSignals();
     if (!options.command.empty()) supervisor::Wakeups::BlockSignals();
-    const auto client = session.client();
-    if (!client.ok()) return client.status();
-    const std::string prefix = ServiceKey(domain_.value(), instance->service, "");
+    STELE_TRY_ASSIGN(const auto client, session.client());
+    const std::string prefix = ServiceKey(domain_.value(), instance.service, "");
     const auto failure = [&](const absl::Status& status) {
       return cli::CallFailure(session,
                               cli::WithGrantAdvice(status, {cli::KeyGrant::ReadWrite(prefix)}));
@@ -82,8 +80,8 @@ class RegisterCommand {
     // With a check, the first write comes only after the command has started.
     const bool has_check = !options.program_check.empty();
     const cli::KeyGrant write = {cli::KeyGrant::Access::kWrite,
-                                 client::KeyRange::One(prefix + instance->name)};
-    if (has_check && !cli::MissingGrants({*client, {absl::Seconds(1)}}, {write}).empty()) {
+                                 client::KeyRange::One(prefix + instance.name)};
+    if (has_check && !cli::MissingGrants({client, {absl::Seconds(1)}}, {write}).empty()) {
       return failure(cli::DeniedError());
     }
     const supervisor::Wakeups wakeups;
@@ -94,13 +92,13 @@ class RegisterCommand {
           return RegistrationClaim::Program{running->condition(), running->is_ending()};
         },
         has_check ? "its check passes" : "it is registered, and has no check");
-    client::RegistrationOptions registration = {domain_.value(), *ttl};
+    client::RegistrationOptions registration = {domain_.value(), ttl};
     if (has_check) {
       registration.health = client::ServiceHealth::kStarting;
       registration.confirm =
           std::bind_front(Confirm, options.program_check, options.timing.timeout);
     }
-    const absl::Status opened = claim.Open(**client, *instance, registration);
+    const absl::Status opened = claim.Open(*client, instance, registration);
     if (!opened.ok()) return BadUsage(opened.message());
     const supervisor::Outcome outcome = running.emplace(options, wakeups, &claim).Run();
     claim.Close(FailureOf(outcome));

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/base/service_names.h"
+#include "src/base/status_macros.h"
 #include "src/command/grants.h"
 #include "src/stele/supervisor/notice.h"
 
@@ -24,9 +25,9 @@ absl::Status RegistrationClaim::Open(client::Client& client,
     state_ = ClaimState::kPending;
   }
   options.on_attempt = [this](const client::RegistrationAttempt& attempt) { OnAttempt(attempt); };
-  auto registration = client::ServiceRegistration::Create(client, instance, std::move(options));
-  if (!registration.ok()) return registration.status();
-  registration_ = *std::move(registration);
+  STELE_TRY_ASSIGN(auto registration,
+                   client::ServiceRegistration::Create(client, instance, std::move(options)));
+  registration_ = std::move(registration);
   return absl::OkStatus();
 }
 

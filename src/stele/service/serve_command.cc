@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/base/http/server.h"
+#include "src/base/status_macros.h"
 #include "src/client/boot_time.h"
 #include "src/client/resumption.h"
 #include "src/command/discovery/catalog.h"
@@ -94,21 +95,19 @@ class ServeCommand {
   absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
                    const cli::Arguments& arguments) const {
     if (!arguments.empty()) return BadUsage("service serve takes no arguments");
-    if (absl::Status valid = domain_.Validate(); !valid.ok()) return valid;
+    STELE_TRY(domain_.Validate());
     if (dns_listen_ == kOff && http_listen_ == kOff) {
       return BadUsage("--dns-listen and --http-listen are both off, so there is nothing to serve");
     }
     Catalog catalog(domain_.value());
     // A member that does not answer must not make a scrape time out.
     HttpPages pages(catalog, {caller.client, {absl::Seconds(3)}});
-    const auto dns = StartDns(catalog);
-    if (!dns.ok()) return dns.status();
-    const auto http = StartHttp(pages);
-    if (!http.ok()) return http.status();
+    STELE_TRY_ASSIGN(const auto dns, StartDns(catalog));
+    STELE_TRY_ASSIGN(const auto http, StartHttp(pages));
     const std::string prefix = ServicePrefix(catalog.domain());
-    if (absl::Status allowed = CheckAccess(caller, prefix); !allowed.ok()) return allowed;
-    if (*dns) Log(absl::StrCat("serving DNS for ", catalog.domain(), " on ", (*dns)->address()));
-    if (*http) Log("serving Prometheus on http://" + (*http)->address().ToString());
+    STELE_TRY(CheckAccess(caller, prefix));
+    if (dns) Log(absl::StrCat("serving DNS for ", catalog.domain(), " on ", dns->address()));
+    if (http) Log("serving Prometheus on http://" + http->address().ToString());
     bool is_failing = false;
     const auto on_changes = [&](const Changes& changes) {
       if (std::exchange(is_failing, false)) Log("following the store again");

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/time/clock.h"
+#include "src/base/status_macros.h"
 
 namespace stele::service {
 namespace {
@@ -96,30 +97,25 @@ absl::StatusOr<ServiceSurvey> SurveyOnce(const client::Caller& caller,
                                          const SurveyOptions& options) {
   const std::string prefix = ServicePrefix(options.domain) + options.service;
   const std::string folder = options.service.empty() ? prefix : prefix + "/";
-  const absl::StatusOr<VisibleKeys> records = ReadVisible(caller, prefix);
-  if (!records.ok()) return records.status();
-  const bool has_service = std::ranges::any_of(records->ranges, [&](const client::KeyRange& range) {
+  STELE_TRY_ASSIGN(const VisibleKeys records, ReadVisible(caller, prefix));
+  const bool has_service = std::ranges::any_of(records.ranges, [&](const client::KeyRange& range) {
     return range.key < client::PrefixRangeEnd(folder) && range.end > folder;
   });
   if (!has_service) {
     return cli::WithGrantAdvice(cli::DeniedError(), {cli::KeyGrant::Read(folder),
                                                      cli::KeyGrant::Read(kHealthRoot + folder)});
   }
-  ServiceSurvey survey = {{options.domain}, records->keys.revision};
-  const auto reports = ReadVisible(caller, kHealthRoot + prefix, survey.revision);
-  if (!reports.ok()) return reports.status();
-  const auto hosts = ReadVisible(caller, kHostDrainsPrefix, survey.revision);
-  if (!hosts.ok()) return hosts.status();
-  for (const VisibleKeys* visible : {&*records, &*reports, &*hosts}) {
+  ServiceSurvey survey = {{options.domain}, records.keys.revision};
+  STELE_TRY_ASSIGN(const auto reports, ReadVisible(caller, kHealthRoot + prefix, survey.revision));
+  STELE_TRY_ASSIGN(const auto hosts, ReadVisible(caller, kHostDrainsPrefix, survey.revision));
+  for (const VisibleKeys* visible : {&records, &reports, &hosts}) {
     for (const Entry& entry : visible->keys.entries) survey.keys.Set(entry);
     std::ranges::copy(visible->ranges, std::back_inserter(survey.ranges));
   }
-  survey.keys.has_host_drains = hosts->is_whole;
-  survey.is_partial = !records->is_whole;
-  survey.missing = MissingReportGrants(*records, *reports, folder);
-  if (absl::Status read = ReadHistory(caller, options.reads_stamps, survey); !read.ok()) {
-    return read;
-  }
+  survey.keys.has_host_drains = hosts.is_whole;
+  survey.is_partial = !records.is_whole;
+  survey.missing = MissingReportGrants(records, reports, folder);
+  STELE_TRY(ReadHistory(caller, options.reads_stamps, survey));
   // Without its record, a ready instance would look like one that is not.
   std::erase_if(survey.keys.instances,
                 [&survey](const auto& each) { return !survey.MayRead(each.first); });

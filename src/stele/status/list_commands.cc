@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/command/go_text.h"
 #include "src/command/listing.h"
@@ -52,9 +53,8 @@ class WatchersCommand {
         std::cerr << NameOf(member) << " does not answer, so its watchers are not shown.\n";
         continue;
       }
-      const auto listed = VisibleWatchers(surveyor.CallerOf(member), &request);
-      if (!listed.ok()) return listed.status();
-      for (const stelepb::WatcherInfo& watcher : listed->watchers()) {
+      STELE_TRY_ASSIGN(const auto listed, VisibleWatchers(surveyor.CallerOf(member), &request));
+      for (const stelepb::WatcherInfo& watcher : listed.watchers()) {
         rows.push_back({NameOf(member), watcher.client(),
                         watcher.user().empty() ? "-" : watcher.user(),
                         absl::StrCat(watcher.revisions_behind()),
@@ -62,8 +62,8 @@ class WatchersCommand {
                         WatchedKeys(watcher)});
         json.push_back(WatcherJson(member, watcher));
       }
-      if (listed->total() > listed->watchers_size()) {
-        std::cerr << NameOf(member) << " has " << listed->total()
+      if (listed.total() > listed.watchers_size()) {
+        std::cerr << NameOf(member) << " has " << listed.total()
                   << " watchers; --limit shows more.\n";
       }
     }
@@ -96,15 +96,15 @@ class LocksCommand {
     if (arguments.size() > 1) {
       return cli::Failure(cli::kExitBadArguments, "name one prefix at most");
     }
-    const absl::StatusOr<Queues> queues =
-        FindQueues(caller, arguments.empty() ? std::nullopt : std::optional(arguments[0]));
-    if (!queues.ok()) return queues.status();
-    if (!queues->is_whole) std::cerr << cli::kOnlyReadableNote;
+    STELE_TRY_ASSIGN(
+        const Queues queues,
+        FindQueues(caller, arguments.empty() ? std::nullopt : std::optional(arguments[0])));
+    if (!queues.is_whole) std::cerr << cli::kOnlyReadableNote;
     constexpr std::size_t kValueBytesMax = 60;
     std::vector<text::Strings> rows = {
         {"NAME", "STATE", "LEASE", "SINCE", "USER", "VALUE", "HOST"}};
     nlohmann::json json = nlohmann::json::array();
-    for (const Queue& queue : queues->all) {
+    for (const Queue& queue : queues.all) {
       for (const mvccpb::KeyValue& kv : queue.keys) {
         const nlohmann::json& place = json.emplace_back(QueuePlaceJson(caller, queue, kv));
         const std::string user = place["user"];

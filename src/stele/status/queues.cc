@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/command/grants.h"
 #include "src/stele/history/key_diff.h"
 #include "src/stele/history/visible_keys.h"
@@ -32,17 +33,16 @@ std::optional<std::string> ListedNameOf(const std::string& key, std::int64_t lea
 }
 
 absl::StatusOr<std::set<std::string>> NamesByLease(const client::Caller& caller) {
-  const auto leases = caller.client->LeaseList(caller.options);
-  if (!leases.ok()) return leases.status();
-  if (leases->leases_size() > kSearchedLeasesMax) {
-    return absl::ResourceExhaustedError(absl::StrCat("there are ", leases->leases_size(),
+  STELE_TRY_ASSIGN(const auto leases, caller.client->LeaseList(caller.options));
+  if (leases.leases_size() > kSearchedLeasesMax) {
+    return absl::ResourceExhaustedError(absl::StrCat("there are ", leases.leases_size(),
                                                      " leases, too many to search; name a prefix"));
   }
   std::set<std::string> names;
-  for (const etcdserverpb::LeaseStatus& lease : leases->leases()) {
-    const auto found = caller.client->LeaseTimeToLive(lease.id(), /*keys=*/true, caller.options);
-    if (!found.ok()) return found.status();
-    for (const std::string& key : found->keys()) {
+  for (const etcdserverpb::LeaseStatus& lease : leases.leases()) {
+    STELE_TRY_ASSIGN(const auto found,
+                     caller.client->LeaseTimeToLive(lease.id(), /*keys=*/true, caller.options));
+    for (const std::string& key : found.keys()) {
       if (const std::optional<std::string> name = ListedNameOf(key, lease.id())) {
         names.insert(*name);
       }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/stele/supervisor/notice.h"
 
 namespace stele::supervisor {
@@ -85,17 +86,16 @@ absl::Status LeasedKey::Refresh(const std::string& value) {
     if (!renewed.ok()) lease_ = 0;
   }
   if (lease_ == 0) {
-    const auto granted = client_.LeaseGrant(absl::ToInt64Seconds(ttl_), 0, limit);
-    if (!granted.ok()) return granted.status();
-    lease_ = granted->id();
+    STELE_TRY_ASSIGN(const auto granted, client_.LeaseGrant(absl::ToInt64Seconds(ttl_), 0, limit));
+    lease_ = granted.id();
     written_.reset();
   }
   if (written_ == value) {
-    const auto found = client_.Range(client::GetOf(client::KeyRange::One(key_)), limit);
-    if (!found.ok()) return found.status();
+    STELE_TRY_ASSIGN(const auto found,
+                     client_.Range(client::GetOf(client::KeyRange::One(key_)), limit));
     // A key on another lease is left alone: it belongs to a successor at the same address. One with
     // another value or without a lease comes from a restore, a late write or an edit.
-    for (const mvccpb::KeyValue& kv : found->kvs()) {
+    for (const mvccpb::KeyValue& kv : found.kvs()) {
       if (kv.lease() == lease_ ? kv.value() == value : kv.lease() != 0) return absl::OkStatus();
     }
   }

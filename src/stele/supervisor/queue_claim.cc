@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/base/host_name.h"
+#include "src/base/status_macros.h"
 #include "src/client/queue_place.h"
 #include "src/client/txn_builder.h"
 #include "src/stele/status/queues.h"
@@ -126,9 +127,8 @@ absl::Status QueueClaim::Hold() {
     if (options_.gives_up) return absl::AlreadyExistsError(DescribeHolder(client_, options_.name));
     if (options_.logs_wait) Log("waiting, because " + DescribeHolder(client_, options_.name));
   }
-  absl::Status waited =
-      is_first.value_or(true) ? is_first.status() : place.WaitForTurn(absl::InfiniteFuture());
-  if (!waited.ok()) return waited;
+  STELE_TRY(is_first.value_or(true) ? is_first.status()
+                                    : place.WaitForTurn(absl::InfiniteFuture()));
   const std::string foreign_lock = FindForeignLock(client_, options_.name);
   {
     const std::lock_guard lock(mutex_);

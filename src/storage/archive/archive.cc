@@ -9,6 +9,7 @@
 #include "google/protobuf/io/coded_stream.h"
 #include "google/protobuf/wire_format_lite.h"
 #include "src/base/sha256.h"
+#include "src/base/status_macros.h"
 #include "src/storage/archive/damage_note.h"
 #include "src/storage/archive/hmac.h"
 
@@ -91,11 +92,10 @@ std::string Archive::HashOf(std::string_view bytes) const {
 }
 
 absl::StatusOr<Catalog> Archive::List(const std::string& prefix) const {
-  const absl::StatusOr<std::vector<std::string>> names =
-      location_.storage->List(absl::StrCat(id_, "/", prefix));
-  if (!names.ok()) return names.status();
+  STELE_TRY_ASSIGN(const std::vector<std::string> names,
+                   location_.storage->List(absl::StrCat(id_, "/", prefix)));
   Catalog catalog;
-  for (const std::string& name : *names) catalog.Add(name.substr(name.find('/') + 1));
+  for (const std::string& name : names) catalog.Add(name.substr(name.find('/') + 1));
   return catalog;
 }
 
@@ -115,10 +115,9 @@ absl::Status Archive::PutChunk(const std::string& sha256, std::string_view bytes
 }
 
 absl::StatusOr<SegmentContent> Archive::Get(const Segment& segment) const {
-  const absl::StatusOr<std::string> bytes = Read(NameOf(segment));
-  if (!bytes.ok()) return bytes.status();
+  STELE_TRY_ASSIGN(const std::string bytes, Read(NameOf(segment)));
   stelepb::ArchivedSegment parsed;
-  if (!parsed.ParseFromString(*bytes) ||
+  if (!parsed.ParseFromString(bytes) ||
       std::cmp_not_equal(parsed.entries_size(), segment.last.index + 1 - segment.first_index)) {
     return Damaged(NameOf(segment));
   }
@@ -136,10 +135,9 @@ absl::StatusOr<SegmentContent> Archive::Get(const Segment& segment) const {
 }
 
 absl::StatusOr<stelepb::ArchivedCheckpoint> Archive::Get(const Checkpoint& checkpoint) const {
-  const absl::StatusOr<std::string> bytes = Read(NameOf(checkpoint));
-  if (!bytes.ok()) return bytes.status();
+  STELE_TRY_ASSIGN(const std::string bytes, Read(NameOf(checkpoint)));
   stelepb::ArchivedCheckpoint manifest;
-  if (!manifest.ParseFromString(*bytes) ||
+  if (!manifest.ParseFromString(bytes) ||
       !std::ranges::all_of(manifest.files(), IsPlainFileName, &stelepb::ArchivedFile::name)) {
     return Damaged(NameOf(checkpoint));
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/storage/archive/key_chain.h"
 #include "src/storage/archive/time_search.h"
 
@@ -20,9 +21,8 @@ absl::StatusOr<ReplayPlan> PlanWithin(const ChosenArchive& from, Point point,
   const std::vector<Interval> intervals = catalog.Intervals();
   if (intervals.empty()) return absl::NotFoundError("the archive has no complete checkpoint");
   if (point.kind == Point::Kind::kTime) {
-    const absl::StatusOr<std::uint64_t> index = IndexAt(from.archive, catalog, point.value, tail);
-    if (!index.ok()) return index.status();
-    point = AtIndex(*index);
+    STELE_TRY_ASSIGN(const std::uint64_t index, IndexAt(from.archive, catalog, point.value, tail));
+    point = AtIndex(index);
   }
   const bool is_revision = point.kind == Point::Kind::kRevision;
   const bool lists = purpose == ArchiveChain::Purpose::kListChanges;
@@ -39,9 +39,8 @@ absl::StatusOr<ReplayPlan> PlanWithin(const ChosenArchive& from, Point point,
     return is_revision ? position.revision : static_cast<std::int64_t>(position.index);
   };
   if (tail != nullptr && point.value > measure(intervals.back().last)) {
-    const auto starts = catalog.StartsFor(AtIndex(intervals.back().last.index));
-    if (!starts.ok()) return starts.status();
-    return ReplayPlan{&from, *starts, point};
+    STELE_TRY_ASSIGN(const auto starts, catalog.StartsFor(AtIndex(intervals.back().last.index)));
+    return ReplayPlan{&from, starts, point};
   }
   if (lists) {
     const auto last = std::find_if(intervals.rbegin(), intervals.rend(), [&](const Interval& each) {
@@ -75,14 +74,12 @@ ArchiveChain::ArchiveChain(ChosenArchive newest, const Lineage& lineage)
 }
 
 absl::StatusOr<ChosenArchive> OpenParent(const Location& location, const Origin& child) {
-  absl::StatusOr<Archive> archive = WithFittingKey(Archive(location, child.parent()));
-  if (!archive.ok()) return archive.status();
-  absl::StatusOr<Catalog> catalog = archive->List();
-  if (!catalog.ok()) return catalog.status();
-  std::erase_if(catalog->checkpoints, [&child](const Checkpoint& each) {
+  STELE_TRY_ASSIGN(Archive archive, WithFittingKey(Archive(location, child.parent())));
+  STELE_TRY_ASSIGN(Catalog catalog, archive.List());
+  std::erase_if(catalog.checkpoints, [&child](const Checkpoint& each) {
     return each.at.index > child.fork_index() || each.at.revision > child.fork_revision();
   });
-  return ChosenArchive{*std::move(archive), *std::move(catalog)};
+  return ChosenArchive{std::move(archive), std::move(catalog)};
 }
 
 absl::StatusOr<ReplayPlan> ArchiveChain::Plan(const Point& point, Purpose purpose,
@@ -90,9 +87,8 @@ absl::StatusOr<ReplayPlan> ArchiveChain::Plan(const Point& point, Purpose purpos
   absl::StatusOr<ReplayPlan> plan = PlanWithin(newest(), point, purpose, tail);
   for (std::size_t i = 1; i < origins_.size() && absl::IsNotFound(plan.status()); ++i) {
     if (i == parts_.size()) {
-      auto parent = OpenParent(newest().archive.location(), origins_[i - 1]);
-      if (!parent.ok()) return parent.status();
-      parts_.push_back(*std::move(parent));
+      STELE_TRY_ASSIGN(auto parent, OpenParent(newest().archive.location(), origins_[i - 1]));
+      parts_.push_back(std::move(parent));
     }
     if (parts_[i].catalog.checkpoints.empty()) continue;
     const Origin& child = origins_[i - 1];

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/storage/archive/archive_chain.h"
 #include "src/storage/archive/audit.h"
 #include "src/storage/archive/retention.h"
@@ -57,15 +58,11 @@ absl::Status ArchiveMaintenance::SealSecrets(const Archive& archive) {
   }
   const std::string wanted = config_.includes_cas() ? source_.Authorities() : "";
   if (!wanted.empty() && wanted != sealed_) {
-    const absl::StatusOr<UploadSource::State> state = source_.Confirm();
-    if (!state.ok()) return state.status();
+    STELE_TRY_ASSIGN(const UploadSource::State state, source_.Confirm());
     const std::uint64_t index =
-        std::max(state->position.index, indexes.empty() ? 0 : *indexes.rbegin() + 1);
-    absl::Status status = ReadMarker(archive.location().storage.get(), /*creates=*/false).status();
-    if (status.ok()) {
-      status = archive.Write(AuthoritiesName(index), {wanted}, /*compresses=*/false);
-    }
-    if (!status.ok()) return status;
+        std::max(state.position.index, indexes.empty() ? 0 : *indexes.rbegin() + 1);
+    STELE_TRY(ReadMarker(archive.location().storage.get(), /*creates=*/false).status());
+    STELE_TRY(archive.Write(AuthoritiesName(index), {wanted}, /*compresses=*/false));
     indexes.insert(index);
     sealed_ = wanted;
   }
@@ -105,7 +102,7 @@ absl::Status ArchiveMaintenance::QueueExpired(const Archive& archive, std::uint6
   absl::StatusOr<std::vector<std::string>> expired =
       Expire(archive, config_.keep_ms(), listed, damaged, proven);
   if (!expired.ok() && !absl::IsDataLoss(expired.status())) return expired.status();
-  if (absl::Status read = DropUnreadable(archive, listed); !read.ok()) return read;
+  STELE_TRY(DropUnreadable(archive, listed));
   if (expired.ok()) {
     removals_.assign(expired->begin(), expired->end());
   } else {

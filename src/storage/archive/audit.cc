@@ -6,6 +6,7 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/storage/archive/retention.h"
 
 namespace stele::archive {
@@ -35,10 +36,9 @@ absl::Status Audit::Step(const Archive& archive, const Catalog& known) {
   // Backwards, because a busy leader adds folders to the log faster than they are listed.
   const auto last = parts.lower_bound(last_prefix_);
   const auto& [prefix, expected] = *std::prev(last == parts.begin() ? parts.end() : last);
-  const absl::StatusOr<Catalog> listed = archive.List(prefix);
-  if (!listed.ok()) return listed.status();
+  STELE_TRY_ASSIGN(const Catalog listed, archive.List(prefix));
   last_prefix_ = prefix;
-  const std::set<std::string> found = AuditedNames(*listed, 0)[prefix];
+  const std::set<std::string> found = AuditedNames(listed, 0)[prefix];
   for (const std::string& name : expected) {
     if (found.contains(name)) continue;
     return absl::DataLossError(

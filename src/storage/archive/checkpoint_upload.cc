@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/base/version.h"
 
 namespace stele::archive {
@@ -20,17 +21,15 @@ CheckpointUpload::CheckpointUpload(storage::FileSystem* fs, LocalCheckpoint loca
 CheckpointUpload::~CheckpointUpload() { fs_->RemoveTree(local_.dir).IgnoreError(); }
 
 absl::Status CheckpointUpload::ListFiles() {
-  const absl::StatusOr<std::vector<std::string>> names = fs_->List(local_.dir);
-  if (!names.ok()) return names.status();
+  STELE_TRY_ASSIGN(const std::vector<std::string> names, fs_->List(local_.dir));
   stelepb::ArchivedCheckpoint manifest;
   KnownFiles still_known;
-  for (const std::string& name : *names) {
+  for (const std::string& name : names) {
     if (name.starts_with("OPTIONS-")) continue;  // RocksDB writes it again
-    const absl::StatusOr<std::uint64_t> size = fs_->FileSize(absl::StrCat(local_.dir, "/", name));
-    if (!size.ok()) return size.status();
+    STELE_TRY_ASSIGN(const std::uint64_t size, fs_->FileSize(absl::StrCat(local_.dir, "/", name)));
     stelepb::ArchivedFile& file = *manifest.add_files();
     file.set_name(name);
-    file.set_size(*size);
+    file.set_size(size);
     still_known.insert(known_.extract(file.name()));
   }
   known_ = std::move(still_known);
@@ -43,7 +42,7 @@ absl::Status CheckpointUpload::ListFiles() {
 
 absl::StatusOr<bool> CheckpointUpload::Step(const Archive& archive, Catalog* catalog) {
   if (manifest_.files().empty()) {
-    if (absl::Status listed = ListFiles(); !listed.ok()) return listed;
+    STELE_TRY(ListFiles());
   }
   const auto is_archived = [catalog](const std::string& chunk) {
     return catalog->chunks.contains(ChunkName(chunk));
@@ -60,19 +59,18 @@ absl::StatusOr<bool> CheckpointUpload::Step(const Archive& archive, Catalog* cat
       continue;
     }
     const std::uint64_t size = std::min(kChunkBytes, file.size() - offset);
-    const absl::StatusOr<std::string> bytes =
-        fs_->ReadAt(absl::StrCat(local_.dir, "/", file.name()), offset, size);
-    if (!bytes.ok()) return bytes.status();
-    if (bytes->size() != size) return absl::DataLossError("a file of the checkpoint changed");
-    const std::string hash = archive.HashOf(*bytes);
+    STELE_TRY_ASSIGN(const std::string bytes,
+                     fs_->ReadAt(absl::StrCat(local_.dir, "/", file.name()), offset, size));
+    if (bytes.size() != size) return absl::DataLossError("a file of the checkpoint changed");
+    const std::string hash = archive.HashOf(bytes);
     if (!is_archived(hash)) {
-      if (absl::Status sent = archive.PutChunk(hash, *bytes); !sent.ok()) return sent;
+      STELE_TRY(archive.PutChunk(hash, bytes));
       catalog->chunks.insert(ChunkName(hash));
     }
     file.add_chunks(hash);
     return false;
   }
-  if (absl::Status sent = archive.Put(local_.checkpoint, manifest_); !sent.ok()) return sent;
+  STELE_TRY(archive.Put(local_.checkpoint, manifest_));
   catalog->checkpoints.insert(local_.checkpoint);
   return true;
 }

@@ -20,6 +20,7 @@
 #include "src/base/monotonic_time.h"
 #include "src/base/prefix.h"
 #include "src/base/spawn.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/text_file.h"
 #include "src/storage/archive/s3_listing.h"
 #include "src/storage/archive/s3_signature.h"
@@ -66,14 +67,13 @@ Text ReadToken(const std::string& path) {
 }
 
 Text AskSource(const S3Options& options, const SourceRequest& request) {
-  const auto client = curl::Client::Create();
-  if (!client.ok()) return client.status();
-  (*client)->Set(CURLOPT_CUSTOMREQUEST, request.method);
-  if (!request.form.empty()) (*client)->Set(CURLOPT_POSTFIELDS, request.form.c_str());
-  if (request.is_local) (*client)->Set(CURLOPT_NOPROXY, "*");
+  STELE_TRY_ASSIGN(const auto client, curl::Client::Create());
+  client->Set(CURLOPT_CUSTOMREQUEST, request.method);
+  if (!request.form.empty()) (client)->Set(CURLOPT_POSTFIELDS, request.form.c_str());
+  if (request.is_local) (client)->Set(CURLOPT_NOPROXY, "*");
   std::string body;
   const absl::Time deadline = server::MonotonicNow() + kSourceTimeout;
-  const curl::Outcome outcome = (*client)->Perform(
+  const curl::Outcome outcome = client->Perform(
       {.url = request.url,
        .headers = request.headers,
        .ca_file = Environment("AWS_CA_BUNDLE"),
@@ -212,13 +212,13 @@ absl::StatusOr<TemporaryKeys> KeysOfProfile(const S3Options& options, S3Profile 
   }
   const auto source =
       KeysOfProfile(options, ReadS3Profile("", profile["source_profile"]), depth + 1);
-  const auto keys = source.ok() ? CheckS3Credentials(source->keys) : source.status();
-  if (!keys.ok()) return keys.status();
+  STELE_TRY_ASSIGN(const auto keys,
+                   source.ok() ? CheckS3Credentials(source->keys) : source.status());
   return AskSts(options, "AssumeRole",
                 {{"RoleArn", profile["role_arn"]},
                  {"RoleSessionName", FirstOf({profile["role_session_name"], "stele"})},
                  {"ExternalId", profile["external_id"]}},
-                &*keys);
+                &keys);
 }
 
 bool AssumesRole(const S3Profile& profile) {

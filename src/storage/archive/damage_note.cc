@@ -7,6 +7,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "src/base/status_macros.h"
 #include "src/storage/archive/archive.h"
 
 namespace stele::archive {
@@ -35,12 +36,11 @@ std::optional<Suspect> SuspectOf(const std::string& note) {
 }
 
 absl::Status LeaveNote(ObjectStorage* storage, const Suspect& suspect) {
-  const absl::StatusOr<std::vector<std::string>> names = storage->List(kLineageFolder);
-  if (!names.ok()) return names.status();
+  STELE_TRY_ASSIGN(const std::vector<std::string> names, storage->List(kLineageFolder));
   // A folder that another user made could lock the members out.
-  if (names->empty()) return absl::FailedPreconditionError("the URL has no lineage");
+  if (names.empty()) return absl::FailedPreconditionError("the URL has no lineage");
   const std::string note = NoteName(suspect);
-  return std::ranges::binary_search(*names, note) ? absl::OkStatus() : storage->Put(note, "\n");
+  return std::ranges::binary_search(names, note) ? absl::OkStatus() : storage->Put(note, "\n");
 }
 
 }  // namespace stele::archive

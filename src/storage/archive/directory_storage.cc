@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "src/base/descriptor.h"
+#include "src/base/status_macros.h"
 #include "src/storage/free_space.h"
 #include "src/storage/posix_file_system.h"
 
@@ -34,7 +35,7 @@ absl::Status MakeFolders(storage::FileSystem* fs, const std::string& root,
   for (std::size_t end = name.find('/'); end != std::string::npos; end = name.find('/', end + 1)) {
     std::string folder = absl::StrCat(root, "/", name.substr(0, end));
     if (::mkdir(folder.c_str(), 0750) == 0) {
-      if (absl::Status synced = fs->SyncDir(parent + "/."); !synced.ok()) return synced;
+      STELE_TRY(fs->SyncDir(parent + "/."));
     } else if (errno != EEXIST) {
       return PathError(folder, {errno, std::generic_category()});
     }
@@ -70,9 +71,8 @@ class DirectoryStorage final : public ObjectStorage {
   }
 
   absl::StatusOr<std::string> Get(const std::string& name) override {
-    const absl::StatusOr<std::uint64_t> size = fs_.FileSize(PathOf(name));
-    if (!size.ok()) return size.status();
-    if (*size > kObjectBytesMax) return absl::DataLossError(PathOf(name) + " is too large");
+    STELE_TRY_ASSIGN(const std::uint64_t size, fs_.FileSize(PathOf(name)));
+    if (size > kObjectBytesMax) return absl::DataLossError(PathOf(name) + " is too large");
     return fs_.ReadAll(PathOf(name));
   }
 
@@ -134,10 +134,9 @@ class DirectoryStorage final : public ObjectStorage {
   absl::Status WriteDraft(const std::string& path, std::string_view bytes) {
     const Descriptor created(::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0640));
     if (!created) return PathError(path, {errno, std::generic_category()});
-    const auto file = fs_.OpenForWrite(path);
-    if (!file.ok()) return file.status();
-    const absl::Status status = (*file)->WriteAt(0, std::as_bytes(std::span(bytes)));
-    return status.ok() ? (*file)->Sync() : status;
+    STELE_TRY_ASSIGN(const auto file, fs_.OpenForWrite(path));
+    STELE_TRY(file->WriteAt(0, std::as_bytes(std::span(bytes))));
+    return file->Sync();
   }
 
   // A draft is left by a crash. It was never part of the archive.

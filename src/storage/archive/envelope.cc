@@ -13,6 +13,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "src/base/sha256.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/text_file.h"
 #include "src/raft/check.h"
 #include "src/storage/archive/object_storage.h"
@@ -188,7 +189,7 @@ absl::StatusOr<std::string> Unseal(const std::string& name, std::string sealed,
   }
   if (key && version == kStretchedVersion) key = key->StretchedFor(name.substr(0, name.find('/')));
   const unsigned flags = static_cast<unsigned char>(sealed[kPlainHeadBytes - 1]);
-  if (absl::Status fits = CheckKey(sealed, (flags & kEncrypted) != 0, key); !fits.ok()) return fits;
+  STELE_TRY(CheckKey(sealed, (flags & kEncrypted) != 0, key));
   if (key) {
     if (sealed.size() < kEncryptedHeadBytes + kGcmTagBytes || !RunGcm(false, *key, name, sealed)) {
       return damaged;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "src/base/status_macros.h"
+
 namespace stele::archive {
 
 absl::StatusOr<bool> HasForeignEntries(Location location, const stelepb::BackupProgress& progress,
@@ -11,14 +13,12 @@ absl::StatusOr<bool> HasForeignEntries(Location location, const stelepb::BackupP
   if (key != process.keys.end()) location.key = *key;
   if (progress.key_id().empty()) location.key.reset();
   const Archive archive(std::move(location), progress.archive_id());
-  const absl::StatusOr<Catalog> catalog = archive.List();
-  if (!catalog.ok()) return catalog.status();
-  const absl::StatusOr<UploadSource::State> state = source->Confirm();
-  if (!state.ok()) return state.status();
-  const Position end = catalog->Newest();
-  if (end.index > state->position.index || end.revision > state->position.revision) return true;
+  STELE_TRY_ASSIGN(const Catalog catalog, archive.List());
+  STELE_TRY_ASSIGN(const UploadSource::State state, source->Confirm());
+  const Position end = catalog.Newest();
+  if (end.index > state.position.index || end.revision > state.position.revision) return true;
   std::uint64_t shared = progress.index();
-  for (const Segment& segment : catalog->segments) {
+  for (const Segment& segment : catalog.segments) {
     if (segment.last.index <= shared) continue;
     const absl::StatusOr<SegmentContent> theirs = archive.Get(segment);
     if (absl::IsDataLoss(theirs.status()) || absl::IsPermissionDenied(theirs.status())) break;

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/storage/archive/key_chain.h"
 #include "src/storage/archive/succession.h"
@@ -72,13 +73,11 @@ void HidePruned(Inventory* inventory) {
 }  // namespace
 
 absl::StatusOr<Inventory> Inventory::Read(const Location& location) {
-  absl::StatusOr<Lineage> lineage = Lineage::Read(location);
-  if (!lineage.ok()) return lineage.status();
-  Inventory inventory{location, *std::move(lineage), {}};
+  STELE_TRY_ASSIGN(Lineage lineage, Lineage::Read(location));
+  Inventory inventory{location, std::move(lineage), {}};
   for (const std::string& id : inventory.lineage.folders) {
-    absl::StatusOr<Catalog> catalog = Archive(location, id).List();
-    if (!catalog.ok()) return catalog.status();
-    inventory.catalogs[id] = *std::move(catalog);
+    STELE_TRY_ASSIGN(Catalog catalog, Archive(location, id).List());
+    inventory.catalogs[id] = std::move(catalog);
   }
   SupersedeUnowned(&inventory);
   HidePruned(&inventory);

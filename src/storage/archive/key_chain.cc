@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "src/base/status_macros.h"
 #include "src/storage/archive/archive_chain.h"
 
 namespace stele::archive {
@@ -43,10 +44,9 @@ std::vector<Origin> LinkHolders(const Lineage& lineage, const Origin& own) {
 }  // namespace
 
 absl::StatusOr<bool> FitsKey(const Archive& archive) {
-  const absl::StatusOr<Catalog> catalog = archive.List("checkpoints/");
-  if (!catalog.ok()) return catalog.status();
+  STELE_TRY_ASSIGN(const Catalog catalog, archive.List("checkpoints/"));
   std::vector<std::string> names = {kParentKeyName};
-  for (const Checkpoint& each : catalog->checkpoints) names.push_back(NameOf(each));
+  for (const Checkpoint& each : catalog.checkpoints) names.push_back(NameOf(each));
   for (const std::string& name : names) {
     const absl::Status read = archive.Read(name).status();
     if (read.ok() || absl::IsPermissionDenied(read)) return read.ok();
@@ -60,19 +60,17 @@ absl::StatusOr<Archive> WithFittingKey(const Archive& archive) {
   absl::StatusOr<bool> fits = FitsKey(archive);
   if (!fits.ok()) return fits.status();
   if (*fits) return archive;
-  absl::StatusOr<Lineage> lineage = Lineage::Read(archive.location());
-  if (!lineage.ok()) return lineage.status();
-  const Origin own = lineage->origins[archive.id()];
+  STELE_TRY_ASSIGN(Lineage lineage, Lineage::Read(archive.location()));
+  const Origin own = lineage.origins[archive.id()];
   std::vector<Location> known = {archive.location()};
-  for (const Origin& holder : LinkHolders(*lineage, own)) {
-    const absl::StatusOr<std::optional<std::string>> link = ReadLink(known, holder.id());
-    if (!link.ok()) return link.status();
-    if (!*link) continue;
+  for (const Origin& holder : LinkHolders(lineage, own)) {
+    STELE_TRY_ASSIGN(const std::optional<std::string> link, ReadLink(known, holder.id()));
+    if (!link) continue;
     // Only an object under a known key can say that an earlier archive has none.
     Location former = archive.location();
     former.key.reset();
-    if (!(*link)->empty()) {
-      former.key = ArchiveKey::FromBytes(**link);
+    if (!link->empty()) {
+      former.key = ArchiveKey::FromBytes(*link);
       known.insert(known.begin(), former);
     } else if (holder.family() != own.family() || holder.generation() < own.generation()) {
       continue;

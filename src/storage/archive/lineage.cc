@@ -9,6 +9,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "src/base/status_macros.h"
 
 namespace stele::archive {
 namespace {
@@ -72,13 +73,11 @@ std::string Describe(const Origin& origin) {
 
 absl::StatusOr<Lineage> Lineage::Read(const Location& location) {
   // An origin is written before its folder, so it is listed after it.
-  const absl::StatusOr<std::vector<std::string>> ids = ListArchives(location);
-  if (!ids.ok()) return ids.status();
-  const absl::StatusOr<std::vector<std::string>> listed = location.storage->List(kLineageFolder);
-  if (!listed.ok()) return listed.status();
+  STELE_TRY_ASSIGN(const std::vector<std::string> ids, ListArchives(location));
+  STELE_TRY_ASSIGN(const std::vector<std::string> listed, location.storage->List(kLineageFolder));
   Lineage lineage;
-  for (const std::string& name : *listed) lineage.Add(name);
-  for (const std::string& id : *ids) {
+  for (const std::string& name : listed) lineage.Add(name);
+  for (const std::string& id : ids) {
     lineage.folders.insert(id);
     if (lineage.origins.contains(id)) continue;
     lineage.origins[id].set_id(id);

@@ -12,6 +12,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "src/base/pki/client_files.h"
+#include "src/base/status_macros.h"
 #include "src/storage/archive/directory_storage.h"
 #include "src/storage/archive/s3_credentials.h"
 #include "src/storage/archive/s3_storage.h"
@@ -145,14 +146,13 @@ std::string ArgumentsOf(const stelepb::BackupConfig& config) {
 }
 
 absl::StatusOr<Location> OpenLocation(stelepb::BackupConfig config, const Access& access) {
-  if (absl::Status valid = Normalize(&config); !valid.ok()) return valid;
+  STELE_TRY(Normalize(&config));
   Location location;
   location.on_note = access.on_note;
   location.arguments = ArgumentsOf(config);
   if (!config.key_file().empty()) {
-    absl::StatusOr<ArchiveKey> key = ArchiveKey::Read(config.key_file());
-    if (!key.ok()) return key.status();
-    location.key = *std::move(key);
+    STELE_TRY_ASSIGN(ArchiveKey key, ArchiveKey::Read(config.key_file()));
+    location.key = std::move(key);
   }
   if (!config.key_id().empty() && (!location.key || location.key->id() != config.key_id())) {
     return absl::FailedPreconditionError(
@@ -160,9 +160,8 @@ absl::StatusOr<Location> OpenLocation(stelepb::BackupConfig config, const Access
                      " does not hold the key with which the backup was enabled; put that key "
                      "back, or run `stele backup enable URL` to begin a new archive"));
   }
-  absl::StatusOr<std::unique_ptr<ObjectStorage>> storage = OpenStorage(config, access);
-  if (!storage.ok()) return storage.status();
-  location.storage = *std::move(storage);
+  STELE_TRY_ASSIGN(std::unique_ptr<ObjectStorage> storage, OpenStorage(config, access));
+  location.storage = std::move(storage);
   return location;
 }
 
@@ -171,13 +170,13 @@ absl::StatusOr<std::string> ReadMarker(ObjectStorage* storage, bool creates) {
   if (!absl::IsNotFound(marker.status())) return marker;
   if (!creates) return absl::NotFoundError(kMarkerMissing);
   marker = RandomId() + "\n";
-  const absl::Status written = storage->Put(kMarkerName, *marker);
-  return written.ok() ? marker : written;
+  STELE_TRY(storage->Put(kMarkerName, *marker));
+  return marker;
 }
 
 absl::StatusOr<bool> Probe(ObjectStorage* storage) {
   const std::string name = "probe-" + RandomId() + "/probe";
-  if (absl::Status written = storage->Put(name, name); !written.ok()) return written;
+  STELE_TRY(storage->Put(name, name));
   const absl::StatusOr<std::string> content = storage->Get(name);
   const absl::StatusOr<std::vector<std::string>> listed = storage->List(name);
   absl::Status status = content.status();

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/base/status_macros.h"
 #include "src/storage/archive/succession.h"
 
 namespace stele::archive {
@@ -74,8 +75,7 @@ absl::StatusOr<Ownership::Fork> Ownership::Claim() {
   if (claim_ends_ms_ && source_.ElapsedMs() < *claim_ends_ms_) return Fork();
   const stelepb::ArchiveWriter& self = deps_.process->self;
   stelepb::ArchiveWriter& writer = *progress_.mutable_writer();
-  const absl::Status marked = ReadMarker(&storage_, /*creates=*/false).status();
-  if (!marked.ok()) return marked;
+  STELE_TRY(ReadMarker(&storage_, /*creates=*/false).status());
   if (deps_.process->has_moved ||
       (writer.member_id() == self.member_id() && writer.place() != self.place())) {
     // Another's claim shows that the original files have run since, even if they uploaded nothing.
@@ -87,25 +87,24 @@ absl::StatusOr<Ownership::Fork> Ownership::Claim() {
   if (writer.next_token().empty()) {
     writer.set_next_token(deps_.process->own_token = source_.NewId());
   }
-  if (absl::Status recorded = deps_.record(); !recorded.ok()) return recorded;
+  STELE_TRY(deps_.record());
   const std::string token = writer.next_token();
   const absl::StatusOr<std::string> claim = storage_.Get(ClaimName(writer.token()));
   if (absl::IsNotFound(claim.status())) {
     claim_ends_ms_.reset();
-    if (absl::Status sent = storage_.Put(ClaimName(writer.token()), token); !sent.ok()) return sent;
+    STELE_TRY(storage_.Put(ClaimName(writer.token()), token));
   } else if (!claim.ok()) {
     return claim.status();
   } else if (*claim != token) {
     return Fork(Origin::DIVERGED);
   }
   if (!claim_ends_ms_) {
-    if (absl::Status noted = NotePresence(); !noted.ok()) return noted;
+    STELE_TRY(NotePresence());
     claim_ends_ms_ = source_.ElapsedMs() + pace_.ClaimWaitMs(MayOwnerRest());
     return Fork();
   }
-  const absl::StatusOr<bool> is_refused = IsRefused(token);
-  if (!is_refused.ok()) return is_refused.status();
-  if (*is_refused) return Fork(Origin::COPIED);
+  STELE_TRY_ASSIGN(const bool is_refused, IsRefused(token));
+  if (is_refused) return Fork(Origin::COPIED);
   if (token == deps_.process->own_token) {
     writer = self;
   } else {
@@ -121,9 +120,8 @@ absl::StatusOr<Ownership::Fork> Ownership::Claim() {
 
 // An archive that appears during the claim has not replaced a cluster that was away.
 absl::Status Ownership::NotePresence() const {
-  const absl::StatusOr<Lineage> lineage = Lineage::Read(*deps_.location);
-  if (!lineage.ok()) return lineage.status();
-  if (Newcomers(*lineage, progress_).empty()) deps_.process->watched_ms = source_.ElapsedMs();
+  STELE_TRY_ASSIGN(const Lineage lineage, Lineage::Read(*deps_.location));
+  if (Newcomers(lineage, progress_).empty()) deps_.process->watched_ms = source_.ElapsedMs();
   return absl::OkStatus();
 }
 
@@ -143,15 +141,13 @@ bool Ownership::WasPresent() const {
 absl::StatusOr<bool> Ownership::Glance() {
   if (source_.ElapsedMs() - claims_seen_ms_ < pace_.rest_claim_poll_ms) return false;
   // One listing shows a claim of the token as well as its refusal.
-  const auto claims = storage_.List(ClaimName(progress_.writer().token()));
-  if (!claims.ok()) return claims.status();
-  if (!claims->empty() || !WasPresent()) return true;
+  STELE_TRY_ASSIGN(const auto claims, storage_.List(ClaimName(progress_.writer().token())));
+  if (!claims.empty() || !WasPresent()) return true;
   deps_.process->watched_ms = claims_seen_ms_ = source_.ElapsedMs();
   if (claims_seen_ms_ - lineage_seen_ms_ < pace_.round_ms) return false;
-  const auto names = storage_.List(kLineageFolder);
-  if (!names.ok()) return names.status();
+  STELE_TRY_ASSIGN(const auto names, storage_.List(kLineageFolder));
   lineage_seen_ms_ = claims_seen_ms_ = source_.ElapsedMs();
-  return !std::ranges::equal(*names, lineage_.names);
+  return !std::ranges::equal(names, lineage_.names);
 }
 
 absl::StatusOr<bool> Ownership::Defend() {
@@ -164,9 +160,8 @@ absl::StatusOr<bool> Ownership::Defend() {
     progress_.mutable_writer()->set_token(source_.NewId());
   }
   // This fails if the claim is that of this cluster's next leader.
-  absl::Status status = deps_.record();
-  if (status.ok()) status = storage_.Put(refusal_, "\n");
-  if (!status.ok()) return status;
+  STELE_TRY(deps_.record());
+  STELE_TRY(storage_.Put(refusal_, "\n"));
   refusal_.clear();
   source_.Warn("a copy of this cluster has claimed its archive, and was refused");
   return true;
@@ -174,10 +169,9 @@ absl::StatusOr<bool> Ownership::Defend() {
 
 absl::StatusOr<bool> Ownership::IsUncontested() const {
   if (!IsOwner() || !refusal_.empty()) return false;
-  const absl::StatusOr<bool> is_refused = IsRefused(progress_.writer().token());
-  if (!is_refused.ok()) return is_refused.status();
+  STELE_TRY_ASSIGN(const bool is_refused, IsRefused(progress_.writer().token()));
   absl::Status claim = storage_.Get(ClaimName(progress_.writer().token())).status();
-  if (claim.ok() || absl::IsNotFound(claim)) return !claim.ok() && !*is_refused;
+  if (claim.ok() || absl::IsNotFound(claim)) return !claim.ok() && !is_refused;
   return claim;
 }
 
@@ -208,13 +202,11 @@ absl::Status Ownership::Object(Lineage* lineage) const {
     if (!is_copy && other.cause() == Origin::MOVED &&
         std::abs(source_.NowMs() - other.time_ms()) < kCopyHeadStartMs) {
       // One that has taken writes may be production, which has moved away from these files.
-      const absl::StatusOr<Catalog> catalog = Archive(*deps_.location, other.id()).List();
-      if (!catalog.ok()) return catalog.status();
-      is_copy = std::max(catalog->Newest().revision, other.revision()) <= other.fork_revision();
+      STELE_TRY_ASSIGN(const Catalog catalog, Archive(*deps_.location, other.id()).List());
+      is_copy = std::max(catalog.Newest().revision, other.revision()) <= other.fork_revision();
     }
     const Objection objection = is_copy ? Objection::kOutlived : Objection::kDisputed;
-    absl::Status status = Publish(NameOf(objection, other.id(), own), lineage);
-    if (!status.ok()) return status;
+    STELE_TRY(Publish(NameOf(objection, other.id(), own), lineage));
   }
   return absl::OkStatus();
 }
@@ -224,12 +216,11 @@ absl::Status Ownership::FindAncestors(const Lineage& lineage) {
   std::int64_t oldest = 0;
   for (const Origin& child : lineage.Ancestry(progress_.archive_id())) {
     if (!lineage.folders.contains(child.parent())) continue;
-    const absl::StatusOr<Catalog> catalog =
-        Archive(*deps_.location, child.parent()).List("checkpoints/");
-    if (!catalog.ok()) return catalog.status();
-    if (!catalog->checkpoints.empty() &&
-        catalog->checkpoints.begin()->at.index <= child.fork_index()) {
-      oldest = catalog->checkpoints.begin()->at.revision;
+    STELE_TRY_ASSIGN(const Catalog catalog,
+                     Archive(*deps_.location, child.parent()).List("checkpoints/"));
+    if (!catalog.checkpoints.empty() &&
+        catalog.checkpoints.begin()->at.index <= child.fork_index()) {
+      oldest = catalog.checkpoints.begin()->at.revision;
     }
   }
   progress_.set_ancestors_revision(oldest);
@@ -247,9 +238,8 @@ absl::Status Ownership::FindAbandonedWrites() {
       deps_.config->unencrypted_cluster_id() == origin.owner()) {
     return absl::OkStatus();
   }
-  const absl::StatusOr<Catalog> catalog = Archive(*deps_.location, origin.parent()).List();
-  if (!catalog.ok()) return catalog.status();
-  const Position end = catalog->Newest();
+  STELE_TRY_ASSIGN(const Catalog catalog, Archive(*deps_.location, origin.parent()).List());
+  const Position end = catalog.Newest();
   abandoned_ = "";
   if (end.index <= index && end.revision <= origin.revision()) return absl::OkStatus();
   abandoned_ = absl::StrCat("archive ", origin.parent(), " goes up to revision ", end.revision,
@@ -262,22 +252,19 @@ absl::Status Ownership::FindAbandonedWrites() {
 }
 
 absl::StatusOr<Ownership::Fork> Ownership::Watch() {
-  absl::StatusOr<Lineage> lineage = Lineage::Read(*deps_.location);
-  if (!lineage.ok()) return lineage.status();
+  STELE_TRY_ASSIGN(Lineage lineage, Lineage::Read(*deps_.location));
   // The refusal of a slow owner comes after the wait.
-  const absl::StatusOr<bool> is_refused = IsRefused(progress_.writer().token());
-  if (!is_refused.ok()) return is_refused.status();
-  if (*is_refused) return Fork(Origin::COPIED);
-  absl::Status status = Publish(NameOf(progress_.origin()), &*lineage);
-  if (status.ok()) status = Object(&*lineage);
-  if (status.ok()) status = PublishSettings(&*lineage);
-  if (status.ok()) status = FindAncestors(*lineage);
-  if (status.ok()) status = FindAbandonedWrites();
-  if (!status.ok()) return status;
+  STELE_TRY_ASSIGN(const bool is_refused, IsRefused(progress_.writer().token()));
+  if (is_refused) return Fork(Origin::COPIED);
+  STELE_TRY(Publish(NameOf(progress_.origin()), &lineage));
+  STELE_TRY(Object(&lineage));
+  STELE_TRY(PublishSettings(&lineage));
+  STELE_TRY(FindAncestors(lineage));
+  STELE_TRY(FindAbandonedWrites());
   deps_.process->watched_ms = lineage_seen_ms_ = source_.ElapsedMs();
-  const Standing standing = lineage->Standings()[progress_.archive_id()];
+  const Standing standing = lineage.Standings()[progress_.archive_id()];
   problem_ = standing == Standing::kProduction || deps_.process->is_drill
-                 ? ShorterRetentionProblem(*lineage, progress_.origin(), *deps_.config)
+                 ? ShorterRetentionProblem(lineage, progress_.origin(), *deps_.config)
                  : absl::StrCat(
                        "another copy of this cluster has used the backup's URL, so a restore does "
                        "not take this cluster's archive (",
@@ -285,18 +272,17 @@ absl::StatusOr<Ownership::Fork> Ownership::Watch() {
                        "); on production run `stele backup enable URL --take-over`, and on a copy "
                        "`stele backup disable`");
   if (problem_.empty()) problem_ = abandoned_.value_or("");
-  lineage_ = *std::move(lineage);
+  lineage_ = std::move(lineage);
   return Fork();
 }
 
 absl::StatusOr<Origin> Ownership::NewOrigin(Origin::Cause cause,
                                             const stelepb::BackupRestored& parent,
                                             const Position& now) const {
-  const absl::StatusOr<Lineage> lineage = Lineage::Read(*deps_.location);
-  if (!lineage.ok()) return lineage.status();
+  STELE_TRY_ASSIGN(const Lineage lineage, Lineage::Read(*deps_.location));
   Origin origin;
-  if (const auto found = lineage->origins.find(parent.archive_id());
-      found != lineage->origins.end()) {
+  if (const auto found = lineage.origins.find(parent.archive_id());
+      found != lineage.origins.end()) {
     origin.set_family(found->second.family());
     origin.set_parent(parent.archive_id());
     origin.set_fork_index(parent.index());
@@ -311,9 +297,9 @@ absl::StatusOr<Origin> Ownership::NewOrigin(Origin::Cause cause,
   origin.set_time_ms(std::max<std::int64_t>(now.time_ms, 0));
   origin.set_revision(now.revision);
   origin.set_is_encrypted(deps_.location->key.has_value());
-  const std::map<std::string, Standing> standings = lineage->Standings();
+  const std::map<std::string, Standing> standings = lineage.Standings();
   bool was_encrypted = false;
-  for (const Origin& other : lineage->Family(origin.family())) {
+  for (const Origin& other : lineage.Family(origin.family())) {
     origin.set_generation(other.generation() + 1);
     if (standings.at(other.id()) != Standing::kCopy) was_encrypted = other.is_encrypted();
   }
@@ -327,14 +313,11 @@ absl::StatusOr<Origin> Ownership::NewOrigin(Origin::Cause cause,
         "the backup with its --key-file, or run `stele backup enable URL --yes` to go without");
   }
   if (cause != Origin::RENEWED && deps_.config->unencrypted_cluster_id() != origin.owner()) {
-    const absl::Status current =
-        CheckSettingsAreCurrent(*deps_.location, *lineage, origin, *deps_.config, progress_);
-    if (!current.ok()) return current;
+    STELE_TRY(CheckSettingsAreCurrent(*deps_.location, lineage, origin, *deps_.config, progress_));
   }
   if (origin.cause() == Origin::RENEWED && origin.parent().empty()) {
-    const absl::StatusOr<bool> has_all = HasAllOfProduction(*deps_.location, *lineage, progress_);
-    if (!has_all.ok()) return has_all.status();
-    if (!*has_all) origin.set_cause(Origin::DIVERGED);
+    STELE_TRY_ASSIGN(const bool has_all, HasAllOfProduction(*deps_.location, lineage, progress_));
+    if (!has_all) origin.set_cause(Origin::DIVERGED);
   }
   return origin;
 }

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "src/base/status_macros.h"
 #include "src/storage/archive/archive_chain.h"
 #include "src/storage/archive/audit.h"
 #include "src/storage/archive/key_chain.h"
@@ -55,15 +56,13 @@ class HistoryProver {
 
   absl::Status AddAncestors() {
     const Location location = parts_[0].archive.location();
-    const absl::StatusOr<Lineage> lineage = Lineage::Read(location);
-    if (!lineage.ok()) return lineage.status();
-    for (const Origin& child : lineage->Ancestry(result_.archive_id)) {
+    STELE_TRY_ASSIGN(const Lineage lineage, Lineage::Read(location));
+    for (const Origin& child : lineage.Ancestry(result_.archive_id)) {
       if (child.parent().empty() || child.time_ms() <= since_ms_) break;
       absl::StatusOr<ChosenArchive> parent = OpenParent(location, child);
-      const absl::StatusOr<bool> fits = parent.ok() ? FitsKey(parent->archive) : parent.status();
-      if (!fits.ok()) return fits.status();
+      STELE_TRY_ASSIGN(const bool fits, parent.ok() ? FitsKey(parent->archive) : parent.status());
       // It needs a key that only the operator has, or it was pruned.
-      if (!*fits || parent->catalog.checkpoints.empty()) continue;
+      if (!fits || parent->catalog.checkpoints.empty()) continue;
       std::erase_if(parent->catalog.segments, [&child](const Segment& each) {
         return each.first_index > child.fork_index();
       });
@@ -90,11 +89,11 @@ class HistoryProver {
     for (const std::string& path : request_.progress.proof().damaged_earlier()) {
       const auto found = objects.extract(path);
       if (!found) continue;
-      if (absl::Status read = Read(path, *found.mapped()); !read.ok()) return read;
+      STELE_TRY(Read(path, *found.mapped()));
     }
     auto next = objects.upper_bound(result_.proof.cursor());
     for (bytes_ = 0; next != objects.end() && bytes_ < kOlderBytesMax; ++next) {
-      if (absl::Status read = Read(next->first, *next->second); !read.ok()) return read;
+      STELE_TRY(Read(next->first, *next->second));
     }
     result_.proof.set_cursor(next == objects.end() ? "" : std::prev(next)->first);
     return absl::OkStatus();
@@ -139,7 +138,7 @@ class Prover {
     if (!status.ok() && !absl::IsDataLoss(status)) return status;
     if (!status.ok() || request_.disk == nullptr) {
       for (const std::string& name : needed_) {
-        if (absl::Status read = Check(name); !read.ok()) return read;
+        STELE_TRY(Check(name));
       }
     }
     if (!status.ok() && result_.damaged.empty()) {
@@ -170,20 +169,18 @@ class Prover {
   }
 
   absl::Status Restore() {
-    const auto replay =
-        Replay::Open(archive_, {&start_, 1}, request_.disk, request_.dir, request_.options);
-    if (!replay.ok()) return replay.status();
+    STELE_TRY_ASSIGN(const auto replay, Replay::Open(archive_, {&start_, 1}, request_.disk,
+                                                     request_.dir, request_.options));
     for (const Segment& segment : log_) {
-      if (absl::Status go = request_.options.progress("replaying log", 0, 0); !go.ok()) return go;
-      const absl::StatusOr<SegmentContent> content = archive_.Get(segment);
-      if (!content.ok()) return content.status();
-      const auto applied = (*replay)->Apply(*content, {Point::Kind::kIndex, INT64_MAX});
+      STELE_TRY(request_.options.progress("replaying log", 0, 0));
+      STELE_TRY_ASSIGN(const SegmentContent content, archive_.Get(segment));
+      const auto applied = replay->Apply(content, {Point::Kind::kIndex, INT64_MAX});
       if (!applied.ok()) return applied.status();
     }
     // This reads the tables, which may have been damaged before they were uploaded.
-    if (const auto hash = (*replay)->View()->HashKv(0); !hash.ok()) return hash.status();
+    STELE_TRY(replay->View()->HashKv(0).status());
     result_.proof.set_time_ms(request_.now_ms);
-    result_.proof.set_revision((*replay)->position().revision);
+    result_.proof.set_revision(replay->position().revision);
     return absl::OkStatus();
   }
 
@@ -211,7 +208,7 @@ class Prover {
 absl::StatusOr<std::int64_t> TestObject(const Archive& archive, const std::string& name,
                                         const ReplayOptions& options) {
   for (bool is_repeated = false;; is_repeated = true) {
-    if (absl::Status go = options.progress("reading", 0, 0); !go.ok()) return go;
+    STELE_TRY(options.progress("reading", 0, 0));
     const absl::StatusOr<std::string> bytes = archive.Read(name);
     if (bytes.ok()) return std::ssize(*bytes);
     if (!absl::IsDataLoss(bytes.status())) return bytes.status();
@@ -228,20 +225,17 @@ std::int64_t ProofPeriodMs(const stelepb::BackupConfig& config) {
 }
 
 absl::StatusOr<ProofResult> Prove(const Archive& archive, const ProofRequest& request) {
-  absl::StatusOr<Catalog> catalog = archive.List();
-  if (!catalog.ok()) return catalog.status();
-  const std::set<Checkpoint> listed = catalog->checkpoints;
-  for (const std::string& name : request.progress.damaged()) catalog->Remove(name);
-  if (catalog->checkpoints.empty()) {
+  STELE_TRY_ASSIGN(Catalog catalog, archive.List());
+  const std::set<Checkpoint> listed = catalog.checkpoints;
+  for (const std::string& name : request.progress.damaged()) catalog.Remove(name);
+  if (catalog.checkpoints.empty()) {
     return absl::UnavailableError("the archive waits for a new checkpoint");
   }
-  Prover prover(archive, request, *catalog);
+  Prover prover(archive, request, catalog);
   absl::StatusOr<ProofResult> result = prover.Run();
   if (!result.ok() || !result->proof.error().empty()) return result;
-  const Interval wanted = {listed.begin()->at, catalog->checkpoints.rbegin()->at};
-  const absl::Status status =
-      HistoryProver({archive, *catalog}, wanted, request, &*result).Run(prover.needed());
-  if (!status.ok()) return status;
+  const Interval wanted = {listed.begin()->at, catalog.checkpoints.rbegin()->at};
+  STELE_TRY(HistoryProver({archive, catalog}, wanted, request, &*result).Run(prover.needed()));
   return result;
 }
 

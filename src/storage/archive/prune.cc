@@ -4,6 +4,7 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/storage/archive/retention.h"
 
 namespace stele::archive {
@@ -21,11 +22,10 @@ absl::StatusOr<PrunePlan> PlanRemoval(const Inventory& inventory, const std::str
                      "folder with the storage's own tools"));
   }
   // Checkpoints sort first, so an interrupted removal leaves nothing that looks restorable.
-  absl::StatusOr<std::vector<std::string>> names = inventory.location.storage->List(id + "/");
-  if (!names.ok()) return names.status();
+  STELE_TRY_ASSIGN(std::vector<std::string> names, inventory.location.storage->List(id + "/"));
   // It may be the only way from the newest key to an earlier archive.
-  std::erase(*names, absl::StrCat(id, "/", kParentKeyName));
-  return PrunePlan{*names, kept.front(), *inventory.catalogs.at(kept.front()).checkpoints.rbegin()};
+  std::erase(names, absl::StrCat(id, "/", kParentKeyName));
+  return PrunePlan{names, kept.front(), *inventory.catalogs.at(kept.front()).checkpoints.rbegin()};
 }
 
 absl::StatusOr<PrunePlan> PlanExpiry(const ChosenArchive& from, std::int64_t keep_ms) {
@@ -38,10 +38,9 @@ absl::StatusOr<PrunePlan> PlanExpiry(const ChosenArchive& from, std::int64_t kee
   }
   std::erase_if(catalog.chunks,
                 [&named](const std::string& chunk) { return !named.contains(chunk); });
-  absl::StatusOr<std::vector<std::string>> names = Expire(from.archive, keep_ms, &catalog);
-  if (!names.ok()) return names.status();
-  for (std::string& name : *names) name = absl::StrCat(from.archive.id(), "/", name);
-  return PrunePlan{*names, from.archive.id(), *catalog.checkpoints.begin()};
+  STELE_TRY_ASSIGN(std::vector<std::string> names, Expire(from.archive, keep_ms, &catalog));
+  for (std::string& name : names) name = absl::StrCat(from.archive.id(), "/", name);
+  return PrunePlan{names, from.archive.id(), *catalog.checkpoints.begin()};
 }
 
 }  // namespace stele::archive

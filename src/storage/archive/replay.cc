@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/raft/check.h"
 #include "src/storage/archive/segment_reader.h"
 #include "src/storage/mvcc/meta_keys.h"
@@ -103,19 +104,16 @@ absl::StatusOr<std::unique_ptr<Replay>> Replay::Open(const Archive& archive,
 }
 
 absl::Status Replay::Load(server::Disk* disk, const std::string& dir) {
-  const absl::StatusOr<stelepb::ArchivedCheckpoint> manifest = archive_.Get(start_);
-  if (!manifest.ok()) return manifest.status();
-  absl::Status status = disk->files()->RemoveTree(dir);
-  if (status.ok()) status = disk->files()->CreateDir(dir);
-  if (status.ok()) status = Download(*manifest, disk->files(), dir);
-  if (!status.ok()) return status;
+  STELE_TRY_ASSIGN(const stelepb::ArchivedCheckpoint manifest, archive_.Get(start_));
+  STELE_TRY(disk->files()->RemoveTree(dir));
+  STELE_TRY(disk->files()->CreateDir(dir));
+  STELE_TRY(Download(manifest, disk->files(), dir));
   server::Disk::OpenedEngine engine = disk->OpenStore(dir, options_.engine);
   if (!engine.ok()) return engine.status();
   engine_ = *std::move(engine);
-  auto store = storage::StateMachine::Open(engine_.get(), options_.store);
-  if (!store.ok()) return store.status();
-  store_ = *std::move(store);
-  if (position() != start_.at || View()->digest() != FromProto(manifest->digest())) {
+  STELE_TRY_ASSIGN(auto store, storage::StateMachine::Open(engine_.get(), options_.store));
+  store_ = std::move(store);
+  if (position() != start_.at || View()->digest() != FromProto(manifest.digest())) {
     archive_.Doubt(NameOf(start_));
     return absl::DataLossError(NameOf(start_) + " does not hold the state that it names");
   }
@@ -129,17 +127,15 @@ absl::Status Replay::Download(const stelepb::ArchivedCheckpoint& manifest, stora
   for (const auto& file : manifest.files()) total += static_cast<std::int64_t>(file.size());
   std::int64_t done = 0;
   for (const stelepb::ArchivedFile& file : manifest.files()) {
-    const auto out = storage::SyncedFile::Create(fs, absl::StrCat(dir, "/", file.name()));
-    if (!out.ok()) return out.status();
+    STELE_TRY_ASSIGN(const auto out,
+                     storage::SyncedFile::Create(fs, absl::StrCat(dir, "/", file.name())));
     for (const std::string& chunk : file.chunks()) {
-      absl::Status status = options_.progress("downloading checkpoint", done, total);
-      if (!status.ok()) return status;
+      STELE_TRY(options_.progress("downloading checkpoint", done, total));
       const absl::StatusOr<std::string> bytes = archive_.GetChunk(chunk);
-      status = bytes.ok() ? (*out)->Append(*bytes) : bytes.status();
-      if (!status.ok()) return status;
+      STELE_TRY(bytes.ok() ? out->Append(*bytes) : bytes.status());
       done += std::ssize(*bytes);
     }
-    if (absl::Status status = (*out)->Finish(); !status.ok()) return status;
+    STELE_TRY(out->Finish());
   }
   return fs->SyncDir(dir);
 }
@@ -174,10 +170,9 @@ absl::Status Replay::AdvanceTo(const Point& point, const Catalog& catalog) {
   SegmentReader reader(&archive_, &catalog);
   while (!IsAt(goal)) {
     const std::uint64_t index = position().index;
-    absl::Status status =
-        options_.progress("replaying log", static_cast<std::int64_t>(std::min(index, end) - begin),
-                          static_cast<std::int64_t>(end - begin));
-    if (!status.ok()) return status;
+    STELE_TRY(options_.progress("replaying log",
+                                static_cast<std::int64_t>(std::min(index, end) - begin),
+                                static_cast<std::int64_t>(end - begin)));
     const absl::StatusOr<SegmentContent> content = reader.Read(index + 1);
     if (!content.ok()) return WithLastGoodPoint(content.status(), position());
     const absl::StatusOr<bool> is_reached = Apply(*content, goal);
@@ -204,8 +199,7 @@ absl::StatusOr<bool> Replay::Apply(const SegmentContent& content, const Point& p
     const std::size_t count = CountUpTo(point, position(), rest);
     if (count == 0) return true;
     const std::uint64_t before = store_->applied_index().value;
-    absl::Status status = ApplyBatch(rest.first(count), content.closed_ms);
-    if (!status.ok()) return status;
+    STELE_TRY(ApplyBatch(rest.first(count), content.closed_ms));
     rest = rest.subspan(store_->applied_index().value - before);
   }
   if (content.digest) {
@@ -236,7 +230,7 @@ absl::Status Replay::ApplyBatch(std::span<const raft::Entry> entries, std::int64
     times.push_back(head.time_ms);
   }
   storage::ApplyOutput output;
-  if (absl::Status status = store_->ApplyPrefix(entries, &output); !status.ok()) return status;
+  STELE_TRY(store_->ApplyPrefix(entries, &output));
   times.resize(output.applied_index.value + 1 - entries.front().id.index.value);
   std::erase(times, 0);
   if (!times.empty()) time_ms_ = times.back();
@@ -254,32 +248,28 @@ absl::StatusOr<std::shared_ptr<const storage::ReadView>> Replay::UncompactedView
       std::max(start_.compact_revision, View()->follow().copy().history_from());
   if (compact_revision <= oldest) return View();
   // Later entries need the true value: a transaction fails if it reads a compacted revision.
-  absl::Status status = Reopen(oldest > 0 ? oldest : -1);
-  if (!status.ok()) return status;
+  STELE_TRY(Reopen(oldest > 0 ? oldest : -1));
   std::shared_ptr<const storage::ReadView> view = View();
-  status = Reopen(compact_revision);
-  if (!status.ok()) return status;
+  STELE_TRY(Reopen(compact_revision));
   return view;
 }
 
 absl::Status Replay::Reopen(std::int64_t compact_revision) {
-  const auto bytes = engine_->Snapshot()->Get(storage::Family::kMeta, storage::kStateKey);
-  if (!bytes.ok()) return bytes.status();
-  absl::StatusOr<storage::StoredState> state = storage::DecodeStoredState(bytes->value_or(""));
-  if (!state.ok()) return state.status();
-  state->compact_revision = compact_revision;
+  STELE_TRY_ASSIGN(const auto bytes,
+                   engine_->Snapshot()->Get(storage::Family::kMeta, storage::kStateKey));
+  STELE_TRY_ASSIGN(storage::StoredState state, storage::DecodeStoredState(bytes.value_or("")));
+  state.compact_revision = compact_revision;
   const std::unique_ptr<storage::WriteBatch> batch = engine_->NewBatch();
-  batch->Put(storage::Family::kMeta, storage::kStateKey, storage::EncodeStoredState(*state));
-  if (absl::Status status = engine_->Write(batch.get()); !status.ok()) return status;
-  auto store = storage::StateMachine::Open(engine_.get(), options_.store);
-  if (!store.ok()) return store.status();
-  store_ = *std::move(store);
+  batch->Put(storage::Family::kMeta, storage::kStateKey, storage::EncodeStoredState(state));
+  STELE_TRY(engine_->Write(batch.get()));
+  STELE_TRY_ASSIGN(auto store, storage::StateMachine::Open(engine_.get(), options_.store));
+  store_ = std::move(store);
   return absl::OkStatus();
 }
 
 absl::Status Replay::ReplaceUsers(const stelepb::CopiedUsers& users) {
   storage::AuthTable table;
-  if (absl::Status opened = table.Open(*engine_->Snapshot()); !opened.ok()) return opened;
+  STELE_TRY(table.Open(*engine_->Snapshot()));
   const std::unique_ptr<storage::WriteBatch> batch = engine_->NewBatch();
   table.Replace(users, batch.get());
   return engine_->Write(batch.get());

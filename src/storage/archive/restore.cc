@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/base/pki/private_file.h"
 #include "src/base/pki/setting_names.h"
+#include "src/base/status_macros.h"
 #include "src/storage/archive/access.h"
 #include "src/storage/archive/sealed_authorities.h"
 #include "src/storage/archive/succession.h"
@@ -65,17 +66,16 @@ absl::StatusOr<NewestState> ReadNewestState(const Inventory& inventory, const st
     newest = TurnedOff("the backup had moved to another URL, which may have newer data");
     newest.access_note = AccessWarning("the backup left this URL");
   }
-  const absl::StatusOr<ChosenArchive> last = inventory.Choose(last_id);
-  if (!last.ok()) return last.status();
+  STELE_TRY_ASSIGN(const ChosenArchive last, inventory.Choose(last_id));
   const bool is_at_end = plan.point.kind == Point::Kind::kLatest ||
                          (plan.point.kind == Point::Kind::kIndex &&
-                          std::cmp_equal(plan.point.value, last->catalog.Newest().index));
+                          std::cmp_equal(plan.point.value, last.catalog.Newest().index));
   if (last_id == plan.from->archive.id() && is_at_end) return newest;
-  const std::vector<Checkpoint> starts(last->catalog.checkpoints.rbegin(),
-                                       last->catalog.checkpoints.rend());
-  const auto replay = Replay::Open(last->archive, starts, disk, dir, options);
+  const std::vector<Checkpoint> starts(last.catalog.checkpoints.rbegin(),
+                                       last.catalog.checkpoints.rend());
+  const auto replay = Replay::Open(last.archive, starts, disk, dir, options);
   const absl::Status status =
-      replay.ok() ? (*replay)->AdvanceTo({}, last->catalog) : replay.status();
+      replay.ok() ? (*replay)->AdvanceTo({}, last.catalog) : replay.status();
   if (status.ok()) {
     if (!newest.config) newest.config = LastingConfig(*(*replay)->View());
     newest.access = AccessState::Of(*(*replay)->View());
@@ -98,16 +98,15 @@ absl::StatusOr<std::string> KeepNewestAccess(const NewestState& newest,
   if (!newest.access) return "";
   const AccessState point = AccessState::Of(*replay->View());
   if (choices.wants_cas) {
-    absl::Status status = replay->ChangeSettings(CertificateChanges(point, *newest.access));
-    if (status.ok()) status = replay->Refresh();
-    if (!status.ok()) return status;
+    STELE_TRY(replay->ChangeSettings(CertificateChanges(point, *newest.access)));
+    STELE_TRY(replay->Refresh());
   }
   const stelepb::CopiedUsers users =
       choices.wants_old_users ? point.users : UsersAfterRestore(point.users, newest.access->users);
   restored->kept_changes = DescribeChanges(point.users, users);
   restored->undone_changes = DescribeChanges(users, newest.access->users);
   if (restored->kept_changes.empty()) return "";
-  if (absl::Status status = replay->ReplaceUsers(users); !status.ok()) return status;
+  STELE_TRY(replay->ReplaceUsers(users));
   return absl::StrCat(" users ", users.revision(), users.enabled() ? " on" : " off");
 }
 
@@ -178,24 +177,22 @@ absl::StatusOr<RestoredPoint> RestoreArchive(const Inventory& inventory, Archive
   RestoredPoint restored;
   restored.archive_id = from.archive.id();
   const auto fill = [&](const std::string& dir) -> absl::StatusOr<server::FilledStore> {
-    const absl::StatusOr<NewestState> config =
-        ReadNewestState(inventory, line->newest().archive.id(), *plan, disk, dir, options);
-    if (!config.ok()) return config.status();
-    const auto replay = Replay::Open(from.archive, plan->starts, disk, dir, options);
-    if (!replay.ok()) return replay.status();
-    absl::Status status = (*replay)->AdvanceTo(plan->point, from.catalog);
-    if (!status.ok()) return status;
-    restored.position = (*replay)->position();
-    restored.had_managed_tls = !(*replay)->View()->Settings(pki::kAuthoritiesSetting).empty();
-    const auto users = KeepNewestAccess(*config, choices, replay->get(), &restored);
-    if (!users.ok()) return users.status();
+    STELE_TRY_ASSIGN(
+        const NewestState config,
+        ReadNewestState(inventory, line->newest().archive.id(), *plan, disk, dir, options));
+    STELE_TRY_ASSIGN(const auto replay,
+                     Replay::Open(from.archive, plan->starts, disk, dir, options));
+    STELE_TRY(replay->AdvanceTo(plan->point, from.catalog));
+    restored.position = replay->position();
+    restored.had_managed_tls = !replay->View()->Settings(pki::kAuthoritiesSetting).empty();
+    STELE_TRY_ASSIGN(const auto users, KeepNewestAccess(config, choices, replay.get(), &restored));
     auto changes =
-        *sealed ? SettingsFor(**sealed, *(*replay)->View()) : std::vector<stelepb::SettingChange>();
+        *sealed ? SettingsFor(**sealed, *replay->View()) : std::vector<stelepb::SettingChange>();
     if (!changes.ok()) return SuggestNewCas(changes.status());
     const std::string variant =
-        AddBackupSettings(*config, choices.drill_url, *(*replay)->View(), &restored, &*changes);
-    status = (*replay)->ChangeSettings(*changes);
-    if (status.ok()) status = (*replay)->Finish();
+        AddBackupSettings(config, choices.drill_url, *replay->View(), &restored, &*changes);
+    absl::Status status = replay->ChangeSettings(*changes);
+    if (status.ok()) status = replay->Finish();
     // Before the store is in place, so that no crash leaves a member that makes new CAs.
     restored.has_cas = status.ok() && *sealed && !disk->files()->Exists(pki_directory);
     if (restored.has_cas) {
@@ -213,7 +210,7 @@ absl::StatusOr<RestoredPoint> RestoreArchive(const Inventory& inventory, Archive
             : request.jump;
     restored.new_revision = revision + jump.by;
     return server::FilledStore{
-        absl::StrCat(from.archive.id(), "@", restored.position.index, variant, *users), revision,
+        absl::StrCat(from.archive.id(), "@", restored.position.index, variant, users), revision,
         jump};
   };
   const absl::StatusOr<server::RestoredMember> member = server::RestoreStore(disk, request, fill);

@@ -4,6 +4,7 @@
 #include <functional>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/raft/check.h"
 #include "src/storage/mutation.h"
 
@@ -79,10 +80,9 @@ absl::StatusOr<std::vector<std::string>> Expire(const Archive& archive, std::int
 
 absl::Status CheckCheckpoint(const Archive& archive, const Catalog& catalog,
                              const Checkpoint& checkpoint, std::set<std::string>* chunks) {
-  const absl::StatusOr<stelepb::ArchivedCheckpoint> manifest = archive.Get(checkpoint);
-  if (!manifest.ok()) return manifest.status();
+  STELE_TRY_ASSIGN(const stelepb::ArchivedCheckpoint manifest, archive.Get(checkpoint));
   absl::Status status;
-  for (const stelepb::ArchivedFile& file : manifest->files()) {
+  for (const stelepb::ArchivedFile& file : manifest.files()) {
     for (const std::string& chunk : file.chunks()) {
       const std::string& name = *chunks->insert(ChunkName(chunk)).first;
       if (catalog.chunks.contains(name)) continue;

@@ -18,6 +18,7 @@
 #include "src/base/curl/client.h"
 #include "src/base/monotonic_time.h"
 #include "src/base/sha256.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/storage/archive/credential_source.h"
 #include "src/storage/archive/envelope.h"
@@ -127,21 +128,19 @@ class S3Storage final : public ObjectStorage {
       const std::string query = absl::StrCat(
           token.empty() ? "" : absl::StrCat("continuation-token=", UriEncoded(token, false), "&"),
           delimiter, "list-type=2&prefix=", UriEncoded(options_.prefix + prefix, false));
-      const absl::StatusOr<std::string> xml = Send({"GET", "", query});
-      if (!xml.ok()) return xml.status();
-      const absl::StatusOr<S3Listing> page = ParseS3Listing(*xml);
-      if (!page.ok()) return page.status();
-      for (const std::string& key : (*page).*part) {
-        if (hides_cold_objects && std::ranges::count(page->cold_keys, key) > 0 &&
+      STELE_TRY_ASSIGN(const std::string xml, Send({"GET", "", query}));
+      STELE_TRY_ASSIGN(const S3Listing page, ParseS3Listing(xml));
+      for (const std::string& key : page.*part) {
+        if (hides_cold_objects && std::ranges::count(page.cold_keys, key) > 0 &&
             !key.starts_with(options_.prefix + kLineageFolder)) {
           continue;
         }
         if (key.starts_with(options_.prefix)) names.push_back(key.substr(options_.prefix.size()));
       }
-      if (!token.empty() && page->next_token == token) {
+      if (!token.empty() && page.next_token == token) {
         return absl::UnavailableError("the server repeats a page of the bucket listing");
       }
-      token = page->next_token;
+      token = page.next_token;
     } while (!token.empty());
     std::ranges::sort(names);
     return names;
@@ -200,25 +199,23 @@ class S3Storage final : public ObjectStorage {
   }
 
   absl::StatusOr<std::string> SendOnce(const S3Request& request) {
-    const absl::StatusOr<S3Credentials> keys = credentials_.Get();
-    if (!keys.ok()) return keys.status();
-    absl::StatusOr<std::unique_ptr<curl::Client>> client = TakeClient();
-    if (!client.ok()) return client.status();
+    STELE_TRY_ASSIGN(const S3Credentials keys, credentials_.Get());
+    STELE_TRY_ASSIGN(std::unique_ptr<curl::Client> client, TakeClient());
     std::string body;
-    SetOptions(**client, request);
-    curl::Request addressed = Address(request, *keys);
+    SetOptions(*client, request);
+    curl::Request addressed = Address(request, keys);
     const auto append = [&body](std::string_view bytes) {
       return body.append(bytes).size() <= kObjectBytesMax;
     };
     const auto [result, status, summary, detail] =
-        (*client)->Perform({.url = std::move(addressed.url),
-                            .headers = std::move(addressed.headers),
-                            .ca_file = options_.ca_file,
-                            .speed_min = 1024,
-                            .stall = kStall,
-                            .on_data = append,
-                            .on_tick = [this] { return !options_.is_cancelled(); }});
-    GiveBack(*std::move(client));
+        client->Perform({.url = std::move(addressed.url),
+                         .headers = std::move(addressed.headers),
+                         .ca_file = options_.ca_file,
+                         .speed_min = 1024,
+                         .stall = kStall,
+                         .on_data = append,
+                         .on_tick = [this] { return !options_.is_cancelled(); }});
+    GiveBack(std::move(client));
     const std::string what = absl::StrCat(request.key.empty() ? "LIST" : request.method, " s3://",
                                           options_.bucket, "/", request.key, ": ");
     if (result == CURLE_PEER_FAILED_VERIFICATION) {
@@ -229,7 +226,7 @@ class S3Storage final : public ObjectStorage {
     const std::string code = S3ErrorCode(body);
     absl::Status refusal(OnRefusal(status, code),
                          absl::StrCat(what, "HTTP ", status, code.empty() ? "" : " ", code,
-                                      MessageOf(body, *keys), AdviceFor(code, status)));
+                                      MessageOf(body, keys), AdviceFor(code, status)));
     if (status == 403 && code == "AccessDenied") refusal.SetPayload(kAccessDeniedPayload, {});
     return refusal;
   }

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/base/pki/authorities.h"
 #include "src/base/pki/setting_names.h"
+#include "src/base/status_macros.h"
 #include "src/storage/archive/key_chain.h"
 #include "src/storage/archive/succession.h"
 
@@ -32,9 +33,8 @@ absl::StatusOr<std::optional<SealedAuthorities>> ReadAuthorities(const Inventory
   if (indexes.empty()) return std::nullopt;
   SealedAuthorities sealed;
   sealed.index = holder == id ? *indexes.rbegin() : UINT64_MAX;
-  const absl::StatusOr<Archive> archive = WithFittingKey(Archive(inventory.location, holder));
-  if (!archive.ok()) return archive.status();
-  const absl::StatusOr<std::string> bytes = archive->Read(AuthoritiesName(*indexes.rbegin()));
+  STELE_TRY_ASSIGN(const Archive archive, WithFittingKey(Archive(inventory.location, holder)));
+  const absl::StatusOr<std::string> bytes = archive.Read(AuthoritiesName(*indexes.rbegin()));
   if (absl::IsPermissionDenied(bytes.status()) && holder != id) {
     return absl::FailedPreconditionError(absl::StrCat("the newest CAs are in archive ", holder,
                                                       ", which has another key; give that key"));

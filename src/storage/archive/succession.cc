@@ -7,6 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "src/base/status_macros.h"
 #include "src/storage/archive/key_chain.h"
 
 namespace stele::archive {
@@ -91,13 +92,12 @@ absl::StatusOr<bool> HasAllOfProduction(const Location& location, const Lineage&
   for (const Origin& each : lineage.Family(progress.origin().family())) {
     const Standing standing = standings.at(each.id());
     if (standing != Standing::kProduction && standing != Standing::kDisputed) continue;
-    const absl::StatusOr<Catalog> catalog = Archive(location, each.id()).List();
-    if (!catalog.ok()) return catalog.status();
+    STELE_TRY_ASSIGN(const Catalog catalog, Archive(location, each.id()).List());
     std::uint64_t uploaded = 0;
     for (const stelepb::ArchiveDeparture& departure : progress.departures()) {
       if (departure.archive_id() == each.id()) uploaded = departure.index();
     }
-    if (catalog->Newest().index > uploaded) return false;
+    if (catalog.Newest().index > uploaded) return false;
   }
   return true;
 }

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/storage/archive/source_time.h"
 
 namespace stele::archive {
@@ -77,10 +78,9 @@ absl::Status MarkCorrection(const Archive& archive, const Catalog& catalog,
     if (!is_jump || to.time_ms <= time_ms || to.time_ms - time_ms > kUsualStepMaxMs) continue;
     const std::vector<Segment> holders = catalog.SegmentsWith(to.index);
     if (holders.empty() && tail == nullptr) continue;
-    const absl::StatusOr<SegmentContent> content =
-        holders.empty() ? *tail : archive.Get(holders.front());
-    if (!content.ok()) return content.status();
-    if (const std::optional<Position> entry = LastEntryBefore(*content, from, to, time_ms)) {
+    STELE_TRY_ASSIGN(const SegmentContent content,
+                     holders.empty() ? *tail : archive.Get(holders.front()));
+    if (const std::optional<Position> entry = LastEntryBefore(content, from, to, time_ms)) {
       marks->insert(marks->begin() + static_cast<std::ptrdiff_t>(i), *entry);
     }
   }
@@ -122,7 +122,7 @@ absl::StatusOr<bool> ScanEntries(const SegmentContent& content, std::int64_t tim
       if (command.time_ms() > time_ms) {
         for (const auto& span : command.follow().plan().plan().unconfirmed()) {
           if (entry.id.index.value > range.marked) break;
-          if (absl::Status known = CheckOutside(span, time_ms); !known.ok()) return known;
+          STELE_TRY(CheckOutside(span, time_ms));
         }
         if (command.has_put() || command.has_txn() || command.has_delete_range() ||
             command.has_lease_revoke()) {
@@ -191,23 +191,21 @@ absl::StatusOr<std::uint64_t> IndexAt(const Archive& archive, const Catalog& cat
     marks.push_back({newest.index + tail->entries.size(), tail->closed_ms, newest.revision});
   }
   if (!MarksBefore(marks, time_ms).ok()) {
-    const absl::Status marked = MarkCorrection(archive, catalog, tail, time_ms, &marks);
-    if (!marked.ok()) return marked;
+    STELE_TRY(MarkCorrection(archive, catalog, tail, time_ms, &marks));
   }
-  const absl::StatusOr<std::size_t> count = MarksBefore(marks, time_ms);
-  if (!count.ok()) return count.status();
+  STELE_TRY_ASSIGN(const std::size_t count, MarksBefore(marks, time_ms));
   const std::string when = Describe(Point{Point::Kind::kTime, time_ms});
-  if (*count == 0) {
+  if (count == 0) {
     return absl::NotFoundError(
         absl::StrCat(when, " is before the archive, which begins at ", Describe(marks.front())));
   }
-  const Position& before = marks[*count - 1];
+  const Position& before = marks[count - 1];
   const auto outside = [&](const char* where) {
     return absl::OutOfRangeError(absl::StrCat(
         when, " is ", where, " of the archive; the last good point is ", Describe(before)));
   };
-  if (*count == marks.size() && before.time_ms != time_ms) return outside("after the end");
-  const ScanRange range = RangeAfter(marks, std::min(*count, marks.size() - 1), time_ms);
+  if (count == marks.size() && before.time_ms != time_ms) return outside("after the end");
+  const ScanRange range = RangeAfter(marks, std::min(count, marks.size() - 1), time_ms);
   std::uint64_t index = before.index;
   // A segment also has the entries that were committed while it was cut.
   if (const auto holders = catalog.SegmentsWith(index);
@@ -217,9 +215,7 @@ absl::StatusOr<std::uint64_t> IndexAt(const Archive& archive, const Catalog& cat
   }
   for (std::uint64_t next = index + 1; next <= range.last;) {
     if (tail != nullptr && next > newest.index) {
-      if (const auto met = ScanEntries(*tail, time_ms, range, &index); !met.ok()) {
-        return met.status();
-      }
+      STELE_TRY(ScanEntries(*tail, time_ms, range, &index).status());
       break;
     }
     absl::StatusOr<SegmentContent> content = outside("in a gap");
@@ -229,9 +225,8 @@ absl::StatusOr<std::uint64_t> IndexAt(const Archive& archive, const Catalog& cat
     const bool is_lost = absl::IsOutOfRange(content.status()) || absl::IsDataLoss(content.status());
     if (is_lost && next > range.marked) break;
     if (!content.ok()) return content.status();
-    const absl::StatusOr<bool> has_met = ScanEntries(*content, time_ms, range, &index);
-    if (!has_met.ok()) return has_met.status();
-    if (*has_met) break;
+    STELE_TRY_ASSIGN(const bool has_met, ScanEntries(*content, time_ms, range, &index));
+    if (has_met) break;
     next = content->entries.back().id.index.value + 1;
   }
   return index;

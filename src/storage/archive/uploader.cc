@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/storage/archive/former_archive.h"
 #include "src/storage/archive/retention.h"
 #include "src/storage/archive/time_search.h"
@@ -77,7 +78,7 @@ absl::StatusOr<bool> Uploader::Step(bool hurries) {
 
 absl::StatusOr<bool> Uploader::Work(bool hurries) {
   // Nothing is written under an ID or a token that the cluster does not know.
-  if (absl::Status recorded = Replicate(); !recorded.ok()) return recorded;
+  STELE_TRY(Replicate());
   if (!archive_ || hurries || upload_ != nullptr || proof_ || suspects_.HasWork()) StayAwake();
   if (!archive_) return Acquire();
   if (hurries) defend_at_ms_ = 0;  // so that the last revocations are sealed too
@@ -86,12 +87,11 @@ absl::StatusOr<bool> Uploader::Work(bool hurries) {
   // The upload itself takes a part of the interval.
   const bool is_due = std::abs(source_.NowMs() - cut_ms_) >= config_.interval_ms() * 4 / 5;
   if (hurries || has_backlog_ || is_due || source_.BytesAfter(progress_.index()) >= kSegmentBytes) {
-    const absl::StatusOr<bool> has_backlog = UploadLog();
-    if (!has_backlog.ok()) return has_backlog.status();
-    has_backlog_ = *has_backlog;
-    if (absl::Status recorded = Record(); !recorded.ok()) return recorded;
+    STELE_TRY_ASSIGN(const bool has_backlog, UploadLog());
+    has_backlog_ = has_backlog;
+    STELE_TRY(Record());
     if (!has_backlog_) {
-      if (absl::Status marked = MarkQuiet(hurries); !marked.ok()) return marked;
+      STELE_TRY(MarkQuiet(hurries));
     }
     if (hurries || needs_checkpoint_) return has_backlog_;
   }
@@ -114,20 +114,18 @@ absl::StatusOr<bool> Uploader::Maintain() {
 }
 
 absl::StatusOr<bool> Uploader::Acquire() {
-  const absl::StatusOr<UploadSource::State> state = source_.Confirm();
-  if (!state.ok()) return state.status();
-  if (!IsCurrent(progress_, config_, state->history_id)) {
-    return AndMore(BeginArchive(CauseOfNewArchive(progress_, state->history_id,
-                                                  restored_.has_value(), process_.is_forced)));
+  STELE_TRY_ASSIGN(const UploadSource::State state, source_.Confirm());
+  if (!IsCurrent(progress_, config_, state.history_id)) {
+    return AndMore(BeginArchive(
+        CauseOfNewArchive(progress_, state.history_id, restored_.has_value(), process_.is_forced)));
   }
   if (covered_ms_ == 0) covered_ms_ = std::min(progress_.newest_time_ms(), source_.NowMs());
   if (config_.takes_over_from() == progress_.archive_id()) {
     return AndMore(BeginArchive(Origin::TAKEN_OVER));
   }
   if (!ownership_.IsOwner()) {
-    const absl::StatusOr<Ownership::Fork> fork = ownership_.Claim();
-    if (!fork.ok()) return fork.status();
-    return *fork ? AndMore(BeginArchive(**fork)) : ownership_.IsOwner();
+    STELE_TRY_ASSIGN(const Ownership::Fork fork, ownership_.Claim());
+    return fork ? AndMore(BeginArchive(*fork)) : ownership_.IsOwner();
   }
   if (!progress_.has_origin()) {  // release 0.3.0 began the archive
     Origin& origin = *progress_.mutable_origin();
@@ -141,20 +139,18 @@ absl::StatusOr<bool> Uploader::Acquire() {
 }
 
 absl::Status Uploader::Open() {
-  if (absl::Status marked = CheckMarker(); !marked.ok()) return marked;
+  STELE_TRY(CheckMarker());
   audited_ms_ = source_.NowMs();
   Archive archive(location_, progress_.archive_id(), progress_.stretches_key());
-  absl::StatusOr<Catalog> catalog = archive.List();
-  if (!catalog.ok()) return catalog.status();
-  const std::uint64_t newest = catalog->Newest().index;
-  if (absl::Status read = upkeep_.DropUnreadable(archive, &*catalog); !read.ok()) return read;
-  if (absl::Status marked = CheckMarker(); !marked.ok()) return marked;
-  const absl::StatusOr<UploadSource::State> state = source_.Confirm();
-  if (!state.ok()) return state.status();
-  if (newest > state->position.index) return BeginArchive(Origin::DIVERGED);
+  STELE_TRY_ASSIGN(Catalog catalog, archive.List());
+  const std::uint64_t newest = catalog.Newest().index;
+  STELE_TRY(upkeep_.DropUnreadable(archive, &catalog));
+  STELE_TRY(CheckMarker());
+  STELE_TRY_ASSIGN(const UploadSource::State state, source_.Confirm());
+  if (newest > state.position.index) return BeginArchive(Origin::DIVERGED);
   upkeep_.ForgetSealed();
   archive_ = std::move(archive);
-  catalog_ = *std::move(catalog);
+  catalog_ = std::move(catalog);
   upkeep_.KeepAll();
   may_expire_ = true;
   if (!catalog_.checkpoints.empty()) {
@@ -175,40 +171,37 @@ absl::Status Uploader::Open() {
 
 absl::Status Uploader::BeginArchive(Origin::Cause cause) {
   archive_.reset();
-  const absl::StatusOr<UploadSource::State> state = source_.Confirm();
-  if (!state.ok()) return state.status();
-  if (absl::Status marked = CheckMarker(); !marked.ok()) return marked;
+  STELE_TRY_ASSIGN(const UploadSource::State state, source_.Confirm());
+  STELE_TRY(CheckMarker());
   stelepb::BackupRestored parent;
   parent.set_archive_id(progress_.archive_id());
   parent.set_index(progress_.index());
   parent.set_revision(progress_.newest_revision());
   if (!progress_.archive_id().empty() && config_.takes_over_from() == progress_.archive_id() &&
-      progress_.history_id() == state->history_id) {
+      progress_.history_id() == state.history_id) {
     cause = Origin::TAKEN_OVER;
   }
   // These would supersede the parent, although no operator has chosen to give up its end.
   if (cause == Origin::MOVED || cause == Origin::RENEWED) {
-    const absl::StatusOr<bool> is_stale =
-        HasForeignEntries(location_, progress_, process_, &source_);
-    if (!is_stale.ok()) return is_stale.status();
-    if (*is_stale) cause = Origin::DIVERGED;
+    STELE_TRY_ASSIGN(const bool is_stale,
+                     HasForeignEntries(location_, progress_, process_, &source_));
+    if (is_stale) cause = Origin::DIVERGED;
   }
-  const absl::StatusOr<Origin> origin =
-      ownership_.NewOrigin(cause, restored_.value_or(parent), state->position);
-  if (!origin.ok()) return origin.status();
+  STELE_TRY_ASSIGN(const Origin origin,
+                   ownership_.NewOrigin(cause, restored_.value_or(parent), state.position));
   stelepb::BackupProgress fresh;
-  fresh.set_history_id(state->history_id);
+  fresh.set_history_id(state.history_id);
   fresh.set_url(config_.url());
   fresh.set_key_id(config_.key_id());
   fresh.set_key_file(config_.key_file());
-  fresh.set_archive_id(origin->id());
-  fresh.set_stretches_key(location_.key && state->is_finalized);
+  fresh.set_archive_id(origin.id());
+  fresh.set_stretches_key(location_.key && state.is_finalized);
   fresh.set_parent_key_id(progress_.key_id());
-  fresh.set_owes_parent_key(location_.key && origin->parent() == progress_.archive_id() &&
-                            !origin->parent().empty() && progress_.key_id() != config_.key_id());
+  fresh.set_owes_parent_key(location_.key && origin.parent() == progress_.archive_id() &&
+                            !origin.parent().empty() && progress_.key_id() != config_.key_id());
   fresh.set_doubtful_until_ms(progress_.doubtful_until_ms());
   AddDepartures(progress_, process_, &fresh);
-  *fresh.mutable_origin() = *origin;
+  *fresh.mutable_origin() = origin;
   *fresh.mutable_writer() = process_.self;
   fresh.mutable_writer()->set_token(source_.NewId());
   if (cause == Origin::MOVED || cause == Origin::COPIED || cause == Origin::DIVERGED) {
@@ -235,15 +228,14 @@ absl::Status Uploader::BeginArchive(Origin::Cause cause) {
 // Returns whether entries are left.
 absl::StatusOr<bool> Uploader::UploadLog() {
   const std::int64_t cut_ms = source_.NowMs();
-  const absl::StatusOr<UploadSource::State> state = source_.Confirm();
-  if (!state.ok()) return state.status();
-  NoteClock(*state);
-  const std::int64_t end_ms = MarkTime(cut_ms, state->confirmed_ms);
+  STELE_TRY_ASSIGN(const UploadSource::State state, source_.Confirm());
+  NoteClock(state);
+  const std::int64_t end_ms = MarkTime(cut_ms, state.confirmed_ms);
   const std::uint64_t first = progress_.index() + 1;
   absl::StatusOr<std::vector<raft::Entry>> entries = std::vector<raft::Entry>();
-  if (first <= state->position.index) {
+  if (first <= state.position.index) {
     // More than a full segment, so that a busy leader still reaches the end and records its digest.
-    entries = source_.Entries(first, state->position.index, 2 * kSegmentBytes);
+    entries = source_.Entries(first, state.position.index, 2 * kSegmentBytes);
   }
   if (absl::IsOutOfRange(entries.status())) {
     source_.Warn(absl::StrCat("the WAL no longer has entry ", first,
@@ -253,7 +245,7 @@ absl::StatusOr<bool> Uploader::UploadLog() {
   }
   if (!entries.ok()) return entries.status();
   const bool reaches_end =
-      entries->empty() || entries->back().id.index.value == state->position.index;
+      entries->empty() || entries->back().id.index.value == state.position.index;
   const bool leads_to_checkpoint = upload_ != nullptr && upload_->checkpoint().at.index >= first;
   // A clock that was set back gets a mark at once, so that later times can be found.
   const bool is_set_back =
@@ -269,10 +261,10 @@ absl::StatusOr<bool> Uploader::UploadLog() {
     Segment segment{{.index = entries->back().id.index.value}, first};
     SegmentContent content{*std::move(entries), source_.NowMs(), std::nullopt};
     if (reaches_end) {
-      segment.last = {state->position.index, end_ms, state->position.revision};
-      content.digest = state->digest;
+      segment.last = {state.position.index, end_ms, state.position.revision};
+      content.digest = state.digest;
     }
-    if (absl::Status sent = archive_->Put(segment, content); !sent.ok()) return sent;
+    STELE_TRY(archive_->Put(segment, content));
     catalog_.segments.insert(segment);
     progress_.set_index(segment.last.index);
     failing_since_ms_ = 0;
@@ -289,25 +281,19 @@ absl::StatusOr<bool> Uploader::UploadLog() {
 
 absl::Status Uploader::UploadWithoutQuorum(const Position& applied) {
   for (std::uint64_t first = progress_.index() + 1; first <= applied.index;) {
-    auto entries = source_.Entries(first, applied.index, 2 * kSegmentBytes);
-    if (!entries.ok()) return entries.status();
-    const std::uint64_t last = entries->back().id.index.value;
-    if (last == applied.index && std::ranges::all_of(*entries, IsIdle)) break;
-    const absl::StatusOr<bool> is_ours = ownership_.IsUncontested();
-    if (!is_ours.ok()) return is_ours.status();
-    if (!*is_ours || !archive_ || needs_checkpoint_) {
+    STELE_TRY_ASSIGN(auto entries, source_.Entries(first, applied.index, 2 * kSegmentBytes));
+    const std::uint64_t last = entries.back().id.index.value;
+    if (last == applied.index && std::ranges::all_of(entries, IsIdle)) break;
+    STELE_TRY_ASSIGN(const bool is_ours, ownership_.IsUncontested());
+    if (!is_ours || !archive_ || needs_checkpoint_) {
       return absl::FailedPreconditionError("this member cannot continue it without a quorum");
     }
     // Only a leader with a quorum can tell its own upload from that of a copy of the cluster.
-    const absl::StatusOr<Catalog> found = archive_->List(SegmentPrefix(first));
-    if (!found.ok()) return found.status();
-    if (!found->segments.empty()) return absl::AlreadyExistsError("it has an unrecorded segment");
+    STELE_TRY_ASSIGN(const Catalog found, archive_->List(SegmentPrefix(first)));
+    if (!found.segments.empty()) return absl::AlreadyExistsError("it has an unrecorded segment");
     const Segment segment{{last, 0, last == applied.index ? applied.revision : 0}, first};
-    absl::Status status = CheckMarker();
-    if (status.ok()) {
-      status = archive_->Put(segment, {*std::move(entries), source_.NowMs(), std::nullopt});
-    }
-    if (!status.ok()) return status;
+    STELE_TRY(CheckMarker());
+    STELE_TRY(archive_->Put(segment, {std::move(entries), source_.NowMs(), std::nullopt}));
     first = last + 1;
   }
   return absl::OkStatus();
@@ -363,23 +349,21 @@ absl::Status Uploader::MarkQuiet(bool hurries) {
 // a copy of this cluster. Returns whether the uploader's position has changed.
 absl::StatusOr<bool> Uploader::AdoptSegments() {
   const std::uint64_t first = progress_.index() + 1;
-  const absl::StatusOr<Catalog> found = archive_->List(SegmentPrefix(first));
-  if (!found.ok()) return found.status();
-  if (found->segments.empty()) {
-    if (absl::Status marked = CheckMarker(); !marked.ok()) return marked;
+  STELE_TRY_ASSIGN(const Catalog found, archive_->List(SegmentPrefix(first)));
+  if (found.segments.empty()) {
+    STELE_TRY(CheckMarker());
     return false;
   }
-  const absl::StatusOr<UploadSource::State> state = source_.Confirm();
-  if (!state.ok()) return state.status();
+  STELE_TRY_ASSIGN(const UploadSource::State state, source_.Confirm());
   bool has_moved = false;
-  for (const Segment& segment : found->segments) {
+  for (const Segment& segment : found.segments) {
     const absl::StatusOr<SegmentContent> theirs = archive_->Get(segment);
     if (absl::IsDataLoss(theirs.status())) continue;
     if (!theirs.ok()) return theirs.status();
-    const auto ours =
-        source_.Entries(first, std::min(segment.last.index, state->position.index), UINT64_MAX);
-    if (!ours.ok()) return ours.status();
-    if (*ours != theirs->entries) return AndMore(BeginArchive(Origin::DIVERGED));
+    STELE_TRY_ASSIGN(
+        const auto ours,
+        source_.Entries(first, std::min(segment.last.index, state.position.index), UINT64_MAX));
+    if (ours != theirs->entries) return AndMore(BeginArchive(Origin::DIVERGED));
     catalog_.segments.insert(segment);
     progress_.set_index(segment.last.index);
     has_moved = true;
@@ -401,8 +385,8 @@ absl::Status Uploader::AuditPart() {
   if (status.ok()) audited_ms_ = source_.NowMs();
   if (!absl::IsDataLoss(status)) return status;
   archive_.reset();  // Open lists what is left
-  absl::Status marked = CheckMarker();
-  return marked.ok() ? status : marked;
+  STELE_TRY(CheckMarker());
+  return status;
 }
 
 bool Uploader::IsRestorable() const {
@@ -430,10 +414,9 @@ absl::Status Uploader::BeginCheckpoint() {
   upload_.reset();
   // The new checkpoint may use a chunk again.
   upkeep_.KeepChunks();
-  absl::StatusOr<LocalCheckpoint> local = source_.MakeCheckpoint();
-  if (!local.ok()) return local.status();
-  local->checkpoint.at.time_ms = MarkTime(local->checkpoint.at.time_ms, local->confirmed_ms);
-  upload_ = std::make_unique<CheckpointUpload>(source_.files(), *std::move(local), &known_files_);
+  STELE_TRY_ASSIGN(LocalCheckpoint local, source_.MakeCheckpoint());
+  local.checkpoint.at.time_ms = MarkTime(local.checkpoint.at.time_ms, local.confirmed_ms);
+  upload_ = std::make_unique<CheckpointUpload>(source_.files(), std::move(local), &known_files_);
   bytes_since_checkpoint_ = 0;
   has_backlog_ = true;
   if (std::exchange(needs_checkpoint_, false)) progress_.set_index(upload_->checkpoint().at.index);
@@ -442,7 +425,7 @@ absl::Status Uploader::BeginCheckpoint() {
 
 absl::Status Uploader::ContinueCheckpoint() {
   // A new leader may remove the chunks of a checkpoint that it does not know.
-  if (absl::Status leads = source_.Confirm().status(); !leads.ok()) return leads;
+  STELE_TRY(source_.Confirm().status());
   const absl::StatusOr<bool> is_complete = upload_->Step(*archive_, &catalog_);
   // A bucket with a retention policy does not let a damaged chunk be overwritten.
   if (absl::IsFailedPrecondition(is_complete.status()) && !progress_.damaged().empty() &&
@@ -476,9 +459,8 @@ void Uploader::StayAwake() {
 // Closes the archive if it must be listed again.
 absl::Status Uploader::Guard() {
   if (IsResting()) {
-    const absl::StatusOr<bool> has_news = ownership_.Glance();
-    if (!has_news.ok()) return has_news.status();
-    if (*has_news) StayAwake();
+    STELE_TRY_ASSIGN(const bool has_news, ownership_.Glance());
+    if (has_news) StayAwake();
   }
   if (source_.ElapsedMs() < defend_at_ms_) return absl::OkStatus();
   if (!IsResting()) {
@@ -493,13 +475,11 @@ absl::Status Uploader::Guard() {
 }
 
 absl::Status Uploader::KeepOwnership() {
-  const absl::StatusOr<bool> was_claimed = ownership_.Defend();
-  if (!was_claimed.ok()) return was_claimed.status();
-  if (*was_claimed) archive_.reset();
-  if (*was_claimed || source_.ElapsedMs() < watch_at_ms_) return absl::OkStatus();
-  const absl::StatusOr<Ownership::Fork> fork = ownership_.Watch();
-  if (!fork.ok()) return fork.status();
-  if (*fork) return BeginArchive(**fork);
+  STELE_TRY_ASSIGN(const bool was_claimed, ownership_.Defend());
+  if (was_claimed) archive_.reset();
+  if (was_claimed || source_.ElapsedMs() < watch_at_ms_) return absl::OkStatus();
+  STELE_TRY_ASSIGN(const Ownership::Fork fork, ownership_.Watch());
+  if (fork) return BeginArchive(*fork);
   suspects_.Collect(ownership_.lineage(), progress_, catalog_);
   watch_at_ms_ = source_.ElapsedMs() + pace_.watch_ms;
   return absl::OkStatus();
@@ -550,16 +530,12 @@ absl::Status Uploader::PlanRemovals() {
     return absl::OkStatus();
   }
   // What is removed must not depend on what this member remembers of the archive.
-  absl::StatusOr<Catalog> listed = archive_->List();
-  if (!listed.ok()) return listed.status();
-  const absl::StatusOr<UploadSource::State> state = source_.Confirm();
-  if (!state.ok()) return state.status();
-  if (listed->Newest().index > state->position.index) return BeginArchive(Origin::DIVERGED);
-  if (absl::Status marked = CheckMarker(); !marked.ok()) return marked;
-  if (absl::Status queued = upkeep_.QueueExpired(*archive_, proven, &*listed); !queued.ok()) {
-    return queued;
-  }
-  catalog_ = *std::move(listed);
+  STELE_TRY_ASSIGN(Catalog listed, archive_->List());
+  STELE_TRY_ASSIGN(const UploadSource::State state, source_.Confirm());
+  if (listed.Newest().index > state.position.index) return BeginArchive(Origin::DIVERGED);
+  STELE_TRY(CheckMarker());
+  STELE_TRY(upkeep_.QueueExpired(*archive_, proven, &listed));
+  catalog_ = std::move(listed);
   may_expire_ = false;
   return Record();
 }

@@ -5,6 +5,7 @@
 #include <span>
 #include <utility>
 
+#include "src/base/status_macros.h"
 #include "src/storage/engine/rocks_engine.h"
 #include "src/storage/etcd/export_etcd.h"
 #include "src/storage/sha256.h"
@@ -45,16 +46,15 @@ class EtcdSnapshotSource final : public SnapshotContent {
     options.block_cache_bytes = std::size_t{8} << 20U;
     options.read_only_env = rocksdb::Env::Default();
     options.open_files_max = 24;  // it reads in order, and clients may have most other files
-    absl::StatusOr<std::unique_ptr<Engine>> engine = OpenRocksEngine(dir_, options);
-    if (!engine.ok()) return engine.status();
-    engine_ = *std::move(engine);
+    STELE_TRY_ASSIGN(std::unique_ptr<Engine> engine, OpenRocksEngine(dir_, options));
+    engine_ = std::move(engine);
     store_ = engine_->Snapshot();
     BeginExport();
     return absl::OkStatus();
   }
 
   absl::StatusOr<bool> Prepare() override {
-    if (absl::Status status = exporter_->Step(); !status.ok()) return status;
+    STELE_TRY(exporter_->Step());
     pages_.following.clear();
     if (!exporter_->is_done()) return false;
     measured_ = exporter_->result();
@@ -69,7 +69,7 @@ class EtcdSnapshotSource final : public SnapshotContent {
   absl::StatusOr<std::string> Read(std::size_t size) override {
     while (pages_.following.size() - offset_ < size && !exporter_->is_done()) {
       pages_.following.erase(0, std::exchange(offset_, 0));
-      if (absl::Status status = exporter_->Step(); !status.ok()) return status;
+      STELE_TRY(exporter_->Step());
     }
     if (exporter_->is_done() && exporter_->result().database_bytes != content_bytes()) {
       return absl::DataLossError("the checkpoint has changed while it was read");
@@ -104,7 +104,7 @@ class EtcdSnapshotSource final : public SnapshotContent {
 absl::StatusOr<std::unique_ptr<SnapshotContent>> OpenEtcdSnapshotSource(FileSystem* fs,
                                                                         std::string dir) {
   auto source = std::make_unique<EtcdSnapshotSource>(fs, std::move(dir));
-  if (absl::Status opened = source->Open(); !opened.ok()) return opened;
+  STELE_TRY(source->Open());
   return source;
 }
 

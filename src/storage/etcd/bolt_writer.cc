@@ -3,6 +3,7 @@
 #include <span>
 #include <utility>
 
+#include "src/base/status_macros.h"
 #include "src/storage/etcd/bolt_format.h"
 #include "src/storage/wal/fixed_codec.h"
 
@@ -138,7 +139,7 @@ absl::StatusOr<std::uint64_t> BoltWriter::Finish() {
     std::string bucket;
     AppendFixed(&bucket, root);
     AppendFixed(&bucket, std::uint64_t{0});  // its sequence
-    if (absl::Status added = Add(name, bucket); !added.ok()) return added;
+    STELE_TRY(Add(name, bucket));
   }
   const std::uint64_t root = CloseTree();
   absl::Status status = Drain();

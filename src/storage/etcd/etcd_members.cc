@@ -10,6 +10,7 @@
 #include "absl/time/time.h"
 #include "fmt/format.h"
 #include "google/protobuf/stubs/common.h"
+#include "src/base/status_macros.h"
 #include "src/storage/etcd/etcd_entry.h"
 #include "src/storage/wal/crc32c.h"
 
@@ -217,17 +218,15 @@ absl::StatusOr<EtcdMembers> ReadMembersOfDatabase(const BoltFile& file) {
     cluster.removed.insert(id);
     return absl::OkStatus();
   };
-  absl::Status status = file.ForEach("members", add);
-  if (status.ok()) status = file.ForEach("members_removed", add_removed);
-  if (!status.ok()) return status;
+  STELE_TRY(file.ForEach("members", add));
+  STELE_TRY(file.ForEach("members_removed", add_removed));
   if (cluster.members.empty()) return absl::DataLossError("the etcd data is corrupt: no members");
   return cluster;
 }
 
 absl::Status ApplyToEtcdMembers(const etcdfilespb::Entry& entry, EtcdMembers* cluster) {
-  const absl::StatusOr<EtcdEntryData> parsed = ParseEtcdEntry(entry);
-  if (!parsed.ok()) return parsed.status();
-  const EtcdEntryData& data = *parsed;
+  STELE_TRY_ASSIGN(const EtcdEntryData parsed, ParseEtcdEntry(entry));
+  const EtcdEntryData& data = parsed;
   if (data.conf_change) return ChangeMembers(entry, *data.conf_change, cluster);
   if (data.v2) ApplyV2(*data.v2, cluster);
   if (data.request && data.request->has_member_attributes()) {

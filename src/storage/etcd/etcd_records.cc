@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/storage/auth/auth_state.h"
 #include "src/storage/etcd/etcd_format.h"
 #include "src/storage/mvcc/key_codec.h"
@@ -66,9 +67,8 @@ std::optional<Revision> RevisionOfEtcdKey(std::string_view key) {
 
 absl::StatusOr<EtcdTables> ReadEtcdTables(const BoltFile& file) {
   EtcdTables tables;
-  absl::Status status = ReadEtcdFormat(file).status();
-  if (!status.ok()) return status;
-  status = file.ForEach("lease", [&](std::string_view, std::string_view value) {
+  STELE_TRY(ReadEtcdFormat(file).status());
+  absl::Status status = file.ForEach("lease", [&](std::string_view, std::string_view value) {
     stelepb::CopiedLease& lease = tables.leases.emplace_back();
     const bool is_valid = ParseRecord(value, &lease, "").ok() && lease.id() != 0;
     lease.DiscardUnknownFields();  // the time that is left

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "fmt/format.h"
+#include "src/base/status_macros.h"
 #include "src/storage/etcd/etcd_entry.h"
 #include "src/storage/wal/crc32c.h"
 #include "src/storage/wal/fixed_codec.h"
@@ -87,16 +88,15 @@ EtcdWal::EtcdWal(FileSystem* fs, std::string dir, std::vector<std::string> files
     : fs_(fs), dir_(std::move(dir)), files_(std::move(files)) {}
 
 absl::StatusOr<EtcdWal> EtcdWal::Open(FileSystem* fs, const std::string& dir) {
-  absl::StatusOr<std::vector<std::string>> files = ListEtcdWalFiles(fs, dir);
-  if (!files.ok()) return files.status();
-  if (files->empty()) return absl::NotFoundError(fmt::format("{} has no WAL of etcd", dir));
-  EtcdWal log(fs, dir, *std::move(files));
+  STELE_TRY_ASSIGN(std::vector<std::string> files, ListEtcdWalFiles(fs, dir));
+  if (files.empty()) return absl::NotFoundError(fmt::format("{} has no WAL of etcd", dir));
+  EtcdWal log(fs, dir, std::move(files));
   const std::uint64_t first_sequence = SequenceOf(log.files_.front()).value_or(0);
   for (std::uint32_t file = 0; file < log.files_.size(); ++file) {
     if (SequenceOf(log.files_[file]) != first_sequence + file) {
       return log.Corrupt(file, 0, "the previous file is missing");
     }
-    if (absl::Status status = log.ScanFile(file); !status.ok()) return status;
+    STELE_TRY(log.ScanFile(file));
   }
   const std::uint64_t commit = log.hard_state_.commit();
   std::erase_if(log.snapshots_, [commit](raft::EntryId id) { return id.index.value > commit; });
@@ -109,9 +109,8 @@ absl::StatusOr<EtcdWal> EtcdWal::Open(FileSystem* fs, const std::string& dir) {
 }
 
 absl::Status EtcdWal::ScanFile(std::uint32_t file) {
-  const absl::StatusOr<std::string> content = fs_->ReadAll(dir_ + "/" + files_[file]);
-  if (!content.ok()) return content.status();
-  const std::string_view bytes = *content;
+  STELE_TRY_ASSIGN(const std::string content, fs_->ReadAll(dir_ + "/" + files_[file]));
+  const std::string_view bytes = content;
   etcdfilespb::WalRecord record;
   for (end_offset_ = 0;;) {
     const std::string_view rest = bytes.substr(end_offset_);
@@ -218,12 +217,11 @@ raft::EntryId EtcdWal::last() const {
 
 absl::StatusOr<etcdfilespb::Entry> EtcdWal::Read(std::uint64_t index) const {
   const Position& position = At(index);
-  const absl::StatusOr<std::string> bytes =
-      fs_->ReadAt(dir_ + "/" + files_[position.file], position.offset, position.size);
-  if (!bytes.ok()) return bytes.status();
+  STELE_TRY_ASSIGN(const std::string bytes,
+                   fs_->ReadAt(dir_ + "/" + files_[position.file], position.offset, position.size));
   etcdfilespb::WalRecord record;
   etcdfilespb::Entry entry;
-  if (!record.ParseFromString(*bytes) ||
+  if (!record.ParseFromString(bytes) ||
       wal::ExtendCrc32c(position.previous_crc, record.data()) != position.crc ||
       !entry.ParseFromString(record.data())) {
     return Corrupt(position.file, position.offset, "a record changed while it was read");

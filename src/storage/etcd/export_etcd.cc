@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "proto/mvcc.pb.h"
+#include "src/base/status_macros.h"
 #include "src/storage/etcd/bolt_writer.h"
 #include "src/storage/etcd/imported_state.h"
 #include "src/storage/etcd/own_records.h"
@@ -45,17 +46,15 @@ absl::StatusOr<bool> IsCompacted(const EngineSnapshot& store, const StoredState&
     return false;
   }
   if (change.tombstone) return true;
-  const absl::StatusOr<std::optional<KeyMeta>> kept =
-      HistoricalSource(LatestSource(store), state.compact_revision).Find(change.key);
-  if (!kept.ok()) return kept.status();
-  return !kept->has_value() || kept->value_or(KeyMeta()).mod != change.meta.mod;
+  STELE_TRY_ASSIGN(const std::optional<KeyMeta> kept,
+                   HistoricalSource(LatestSource(store), state.compact_revision).Find(change.key));
+  return !kept.has_value() || kept.value_or(KeyMeta()).mod != change.meta.mod;
 }
 
 absl::Status ExportAlarms(const EngineSnapshot& store, BoltWriter* out) {
-  const auto alarms = ReadAlarms(store);
-  if (!alarms.ok()) return alarms.status();
+  STELE_TRY_ASSIGN(const auto alarms, ReadAlarms(store));
   std::set<std::string> keys;
-  for (const etcdserverpb::AlarmMember& alarm : *alarms) keys.insert(alarm.SerializeAsString());
+  for (const etcdserverpb::AlarmMember& alarm : alarms) keys.insert(alarm.SerializeAsString());
   absl::Status status;
   for (const std::string& key : keys) status.Update(out->Add(key, ""));
   return status.ok() ? out->EndBucket("alarm") : status;
@@ -105,20 +104,17 @@ absl::Status EtcdExporter::Step() {
   for (std::size_t bytes = 0; records_->Valid(); records_->Next()) {
     if (bytes >= kStepBytes) return absl::OkStatus();
     bytes += records_->key().size() + records_->value().size();
-    absl::Status added = stage_ == Stage::kChanges ? AddChange() : AddMetaRecord();
-    if (!added.ok()) return added;
+    STELE_TRY(stage_ == Stage::kChanges ? AddChange() : AddMetaRecord());
   }
   if (!records_->status().ok()) return records_->status();
   return stage_ == Stage::kChanges ? EndChanges() : Finish();
 }
 
 absl::Status EtcdExporter::Begin() {
-  const absl::StatusOr<StoredState> state = ReadStateRecord(store_);
-  if (!state.ok()) return state.status();
-  const absl::StatusOr<stelepb::FollowState> follow = ReadFollowState(store_);
-  if (!follow.ok()) return follow.status();
-  if (!HasReadableKeys(*follow)) return IncompleteCopyError();
-  state_ = *state;
+  STELE_TRY_ASSIGN(const StoredState state, ReadStateRecord(store_));
+  STELE_TRY_ASSIGN(const stelepb::FollowState follow, ReadFollowState(store_));
+  if (!HasReadableKeys(follow)) return IncompleteCopyError();
+  state_ = state;
   stage_ = Stage::kChanges;
   records_ = store_.NewIterator(Family::kRev, "");
   records_->Seek("");
@@ -144,7 +140,7 @@ absl::Status EtcdExporter::AddChange() {
     kv_.set_value(change.value.data(), change.value.size());
   }
   kv_.SerializeToString(&value_);
-  if (absl::Status added = out_.Add(key, value_); !added.ok()) return added;
+  STELE_TRY(out_.Add(key, value_));
   if (has_own_records_) AppendToStampChunk(change.stamp, &stamps_);
   return stamps_.size() < kStampChunkBytes ? absl::OkStatus() : FlushStamps();
 }
@@ -164,8 +160,8 @@ absl::Status EtcdExporter::EndChanges() {
   stage_ = Stage::kMeta;
   records_ = store_.NewIterator(Family::kMeta, "");
   records_->Seek("");
-  const absl::Status status = FlushStamps();
-  return status.ok() ? EndBuckets("key", kOwnStampsBucket) : status;
+  STELE_TRY(FlushStamps());
+  return EndBuckets("key", kOwnStampsBucket);
 }
 
 absl::Status EtcdExporter::AddMetaRecord() {
@@ -177,11 +173,10 @@ absl::Status EtcdExporter::AddMetaRecord() {
 
 absl::Status EtcdExporter::Finish() {
   records_.reset();
-  absl::Status status = EndBuckets("lease", kOwnMetaBucket);
-  if (status.ok()) status = ExportAlarms(store_, &out_);
-  if (status.ok()) status = ExportAuth(store_, &out_);
-  if (status.ok()) status = ExportMeta(state_, &out_);
-  if (!status.ok()) return status;
+  STELE_TRY(EndBuckets("lease", kOwnMetaBucket));
+  STELE_TRY(ExportAlarms(store_, &out_));
+  STELE_TRY(ExportAuth(store_, &out_));
+  STELE_TRY(ExportMeta(state_, &out_));
   const absl::StatusOr<std::uint64_t> size = out_.Finish();
   database_bytes_ = size.value_or(0);
   stage_ = Stage::kDone;
@@ -204,10 +199,9 @@ absl::Status EtcdExporter::EndBuckets(const char* of_etcd, const char* own) {
 
 absl::StatusOr<EtcdExport> ExportEtcd(const EngineSnapshot& store, FileSystem* fs,
                                       const std::string& path, Reached reached) {
-  const absl::StatusOr<std::unique_ptr<WritableFile>> file = fs->OpenForWrite(path);
-  if (!file.ok()) return file.status();
-  EtcdExporter exporter(store, file->get(), EtcdExporter::OwnRecords::kLeftOut);
-  absl::Status status = (*file)->Truncate(0);
+  STELE_TRY_ASSIGN(const std::unique_ptr<WritableFile> file, fs->OpenForWrite(path));
+  EtcdExporter exporter(store, file.get(), EtcdExporter::OwnRecords::kLeftOut);
+  absl::Status status = file->Truncate(0);
   while (status.ok() && !exporter.is_done()) {
     status = exporter.Step();
     if (status.ok() && exporter.reached_revision() > 1) {
@@ -216,11 +210,9 @@ absl::StatusOr<EtcdExport> ExportEtcd(const EngineSnapshot& store, FileSystem* f
   }
   if (!status.ok()) return status;
   // The first pages were written last, so the hash needs a second pass.
-  const auto hash = HashEtcdSnapshot(fs, path, [](std::uint64_t /*bytes*/) {});
-  if (!hash.ok()) return hash.status();
-  status =
-      (*file)->WriteAt(exporter.result().database_bytes, std::as_bytes(std::span(hash->computed)));
-  if (status.ok()) status = (*file)->Sync();
+  STELE_TRY_ASSIGN(const auto hash, HashEtcdSnapshot(fs, path, [](std::uint64_t /*bytes*/) {}));
+  status = file->WriteAt(exporter.result().database_bytes, std::as_bytes(std::span(hash.computed)));
+  if (status.ok()) status = file->Sync();
   if (!status.ok()) return status;
   return exporter.result();
 }

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "fmt/format.h"
+#include "src/base/status_macros.h"
 #include "src/storage/mvcc/kv_hash.h"
 #include "src/storage/mvcc/meta_keys.h"
 #include "src/storage/tables/alarm_table.h"
@@ -33,42 +34,37 @@ absl::Status WriteMembersAndFlush(const stelepb::ImportedState& state, const Sto
   }
   WriteHistoryId(state.origin().history_id(), batch);
   batch->Put(Family::kMeta, kStateKey, EncodeStoredState(record));
-  const absl::Status status = engine->Write(batch);
-  return status.ok() ? engine->Flush() : status;
+  STELE_TRY(engine->Write(batch));
+  return engine->Flush();
 }
 
 }  // namespace
 
 absl::StatusOr<StoredState> ReadStateRecord(const EngineSnapshot& store) {
-  const absl::StatusOr<std::optional<std::string>> bytes = store.Get(Family::kMeta, kStateKey);
-  if (!bytes.ok()) return bytes.status();
-  return bytes->has_value() ? DecodeStoredState(bytes->value_or("")) : StoredState();
+  STELE_TRY_ASSIGN(const std::optional<std::string> bytes, store.Get(Family::kMeta, kStateKey));
+  return bytes.has_value() ? DecodeStoredState(bytes.value_or("")) : StoredState();
 }
 
 absl::StatusOr<stelepb::ImportedState> DescribeImport(const EngineSnapshot& store, bool with_hash) {
-  const absl::StatusOr<StoredState> record = ReadStateRecord(store);
-  if (!record.ok()) return record.status();
+  STELE_TRY_ASSIGN(const StoredState record, ReadStateRecord(store));
   stelepb::ImportedState state;
-  state.set_revision(record->current_revision);
-  state.set_compact_revision(record->compact_revision);
+  state.set_revision(record.current_revision);
+  state.set_compact_revision(record.compact_revision);
   if (with_hash) {
-    const absl::StatusOr<KvHash> hash =
-        HashKeyValues(store, 0, record->current_revision, record->compact_revision);
-    if (!hash.ok()) return hash.status();
-    state.set_kv_hash(hash->hash);
+    STELE_TRY_ASSIGN(const KvHash hash,
+                     HashKeyValues(store, 0, record.current_revision, record.compact_revision));
+    state.set_kv_hash(hash.hash);
   }
-  const auto leases = ReadLeases(store);
-  if (!leases.ok()) return leases.status();
-  for (const LeaseChange& lease : *leases) {
+  STELE_TRY_ASSIGN(const auto leases, ReadLeases(store));
+  for (const LeaseChange& lease : leases) {
     stelepb::LeaseRecord* const added = state.add_leases();
     added->set_id(lease.id);
     added->set_granted_ttl_seconds(lease.ttl_seconds);
   }
-  const auto alarms = ReadAlarms(store);
-  if (!alarms.ok()) return alarms.status();
-  state.mutable_alarms()->Assign(alarms->begin(), alarms->end());
+  STELE_TRY_ASSIGN(const auto alarms, ReadAlarms(store));
+  state.mutable_alarms()->Assign(alarms.begin(), alarms.end());
   AuthTable auth;
-  if (absl::Status opened = auth.Open(store); !opened.ok()) return opened;
+  STELE_TRY(auth.Open(store));
   state.mutable_auth()->set_enabled(auth.state()->enabled());
   state.mutable_auth()->set_revision(auth.state()->revision());
   for (const auto& [name, user] : auth.state()->users()) *state.add_users() = *user;
@@ -94,15 +90,14 @@ std::string CompareImports(const stelepb::ImportedState& own,
 
 absl::Status AdoptImport(const stelepb::ImportedState& state, Engine* engine) {
   const std::shared_ptr<const EngineSnapshot> store = engine->Snapshot();
-  absl::StatusOr<StoredState> record = ReadStateRecord(*store);
-  if (!record.ok()) return record.status();
+  STELE_TRY_ASSIGN(StoredState record, ReadStateRecord(*store));
   const std::unique_ptr<WriteBatch> batch = engine->NewBatch();
   // Each member has replayed another number of entries, which must leave no trace.
-  record->applied = {{state.origin().last_index()}, {state.origin().term()}};
-  record->digest = {};
+  record.applied = {{state.origin().last_index()}, {state.origin().term()}};
+  record.digest = {};
   batch->Delete(Family::kMeta, kTermsKey);
   for (const char table : {kAlarmTable, kUserTable, kRoleTable}) {
-    if (absl::Status status = DeleteTable(*store, table, batch.get()); !status.ok()) return status;
+    STELE_TRY(DeleteTable(*store, table, batch.get()));
   }
   LeaseTable leases;
   for (const stelepb::LeaseRecord& lease : state.leases()) {
@@ -112,7 +107,7 @@ absl::Status AdoptImport(const stelepb::ImportedState& state, Engine* engine) {
   for (const etcdserverpb::AlarmMember& alarm : state.alarms()) alarms.Raise(alarm, batch.get());
   WriteAuth(state.auth(), {state.users().begin(), state.users().end()},
             {state.roles().begin(), state.roles().end()}, batch.get());
-  return WriteMembersAndFlush(state, *record, engine, batch.get());
+  return WriteMembersAndFlush(state, record, engine, batch.get());
 }
 
 absl::Status AdoptImportedMembers(const stelepb::ImportedState& state, Engine* engine) {

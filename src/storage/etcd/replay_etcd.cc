@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "fmt/format.h"
+#include "src/base/status_macros.h"
 #include "src/storage/auth/auth_errors.h"
 #include "src/storage/auth/request_needs.h"
 #include "src/storage/etcd/etcd_entry.h"
@@ -131,9 +132,8 @@ absl::StatusOr<EtcdAccess> JudgeAccess(const ReadView& view, const stelepb::Comm
   if (!read.ok()) return read;
   if (strictest.ok()) return EtcdAccess::kAllowed;
   if (command.has_lease_revoke()) {
-    const absl::StatusOr<KeyPage> page = keys_of_lease(command.lease_revoke().id(), "");
-    if (!page.ok()) return page.status();
-    if (page->keys.empty()) return EtcdAccess::kAllowed;
+    STELE_TRY_ASSIGN(const KeyPage page, keys_of_lease(command.lease_revoke().id(), ""));
+    if (page.keys.empty()) return EtcdAccess::kAllowed;
     // Only later releases let root do this with an outdated auth revision.
     return auth.CheckRoot(caller).ok() ? EtcdAccess::kDependsOnRelease : EtcdAccess::kDenied;
   }
@@ -175,15 +175,13 @@ absl::Status Uncertain(const etcdfilespb::Entry& entry, std::string_view why) {
 
 absl::Status ReplayEtcdEntry(const etcdfilespb::Entry& entry, std::int64_t lease_ttl_seconds_min,
                              StateMachine* store) {
-  absl::StatusOr<EtcdEntryData> parsed = ParseEtcdEntry(entry);
-  if (!parsed.ok()) return parsed.status();
+  STELE_TRY_ASSIGN(EtcdEntryData parsed, ParseEtcdEntry(entry));
   stelepb::Command command =
-      Translate(std::move(parsed->request).value_or(Request()), lease_ttl_seconds_min);
+      Translate(std::move(parsed.request).value_or(Request()), lease_ttl_seconds_min);
   if (command.operation_case() == stelepb::Command::OPERATION_NOT_SET) return absl::OkStatus();
-  const absl::StatusOr<EtcdAccess> access = JudgeAccess(*store->View(), command);
-  if (!access.ok()) return access.status();
-  if (*access == EtcdAccess::kDenied) return absl::OkStatus();
-  if (*access == EtcdAccess::kDependsOnRelease) {
+  STELE_TRY_ASSIGN(const EtcdAccess access, JudgeAccess(*store->View(), command));
+  if (access == EtcdAccess::kDenied) return absl::OkStatus();
+  if (access == EtcdAccess::kDependsOnRelease) {
     return Uncertain(entry, "is a request that some releases permit and others deny");
   }
   command.mutable_caller()->Clear();
@@ -191,9 +189,7 @@ absl::Status ReplayEtcdEntry(const etcdfilespb::Entry& entry, std::int64_t lease
   command.set_request_id(1);  // for a result
   const raft::EntryId id{store->applied_index().Next(), {1}};
   ApplyOutput output;
-  absl::Status status =
-      store->Apply({{id, raft::EntryType::kNormal, command.SerializeAsString()}}, &output);
-  if (!status.ok()) return status;
+  STELE_TRY(store->Apply({{id, raft::EntryType::kNormal, command.SerializeAsString()}}, &output));
   const std::string_view doubt = DoubtAbout(command, output);
   return doubt.empty() ? absl::OkStatus() : Uncertain(entry, doubt);
 }

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/storage/member/boot_record.h"
 #include "src/storage/member/replay_log.h"
 #include "src/storage/member/wal_dir.h"
@@ -61,18 +62,16 @@ absl::Status ReplayKnownCommitted(const storage::LogStore& log, const stelepb::B
 
 absl::Status ApplyCommittedLog(storage::FileSystem* fs, const DataDir& dir,
                                storage::StateMachine* store) {
-  const auto read = ReadBootRecord(fs, dir.member());
-  if (!read.ok()) return read.status();
-  const stelepb::BootRecord boot = read->value_or(stelepb::BootRecord());
+  STELE_TRY_ASSIGN(const auto read, ReadBootRecord(fs, dir.member()));
+  const stelepb::BootRecord boot = read.value_or(stelepb::BootRecord());
   if (boot.has_repair()) return absl::FailedPreconditionError("the member is in quarantine");
   if (store->View()->Members().empty()) return absl::OkStatus();  // its first start was cut short
   const auto lock = LockLinkedWal(fs, dir.member());
   if (!lock.ok()) return lock.status();
   storage::LogStoreOptions options;
   options.expected_identity = {boot.cluster_id(), boot.member_id()};
-  const auto opened = storage::LogStore::Open(fs, dir.wal(), options);
-  if (!opened.ok()) return opened.status();
-  const storage::LogStore& log = **opened;
+  STELE_TRY_ASSIGN(const auto opened, storage::LogStore::Open(fs, dir.wal(), options));
+  const storage::LogStore& log = *opened;
   absl::Status status = ReplayKnownCommitted(log, boot, store);
   if (!status.ok() || store->applied_index() >= log.last_index()) return status;
   std::vector<raft::Entry> tail;

@@ -2,6 +2,7 @@
 
 #include <string_view>
 
+#include "src/base/status_macros.h"
 #include "src/storage/replace_file.h"
 
 namespace stele::server {
@@ -18,9 +19,9 @@ absl::Status BarEtcdFromMember(storage::FileSystem* fs, const std::string& membe
   if (fs->Exists(barrier + "/README")) return absl::OkStatus();
   // An etcd that was killed may have left its own file.
   if (fs->Exists(barrier) && !fs->List(barrier).ok()) fs->Remove(barrier).IgnoreError();
-  absl::Status status = fs->CreateDir(barrier);
-  if (status.ok()) status = fs->SyncDir(member_dir);
-  return status.ok() ? storage::ReplaceFile(fs, barrier, "README", kBarrierText) : status;
+  STELE_TRY(fs->CreateDir(barrier));
+  STELE_TRY(fs->SyncDir(member_dir));
+  return storage::ReplaceFile(fs, barrier, "README", kBarrierText);
 }
 
 absl::Status BarEtcdFromWalDir(storage::FileSystem* fs, const std::string& wal_dir) {

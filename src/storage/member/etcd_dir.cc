@@ -16,6 +16,7 @@
 #include "fmt/format.h"
 #include "src/base/descriptor.h"
 #include "src/base/prefix.h"
+#include "src/base/status_macros.h"
 #include "src/storage/etcd/etcd_format.h"
 #include "src/storage/etcd/etcd_members.h"
 #include "src/storage/etcd/import_etcd.h"
@@ -34,14 +35,11 @@ struct EtcdDatabase {
 
 absl::StatusOr<EtcdDatabase> OpenEtcdDatabase(storage::FileSystem* fs, const std::string& path) {
   if (!fs->Exists(path)) return absl::DataLossError(path + " is missing");
-  absl::StatusOr<storage::BoltFile> file = storage::BoltFile::Open(fs, path);
-  if (!file.ok()) return file.status();
-  const absl::StatusOr<storage::EtcdFormat> format = storage::ReadEtcdFormat(*file);
-  if (!format.ok()) return format.status();
-  const absl::StatusOr<std::uint64_t> index = storage::ConsistentIndex(*file);
-  if (!index.ok()) return index.status();
-  absl::StatusOr<storage::EtcdMembers> members = storage::ReadMembersOfDatabase(*file);
-  return EtcdDatabase{*std::move(file), *index, *format, std::move(members)};
+  STELE_TRY_ASSIGN(storage::BoltFile file, storage::BoltFile::Open(fs, path));
+  STELE_TRY_ASSIGN(const storage::EtcdFormat format, storage::ReadEtcdFormat(file));
+  STELE_TRY_ASSIGN(const std::uint64_t index, storage::ConsistentIndex(file));
+  absl::StatusOr<storage::EtcdMembers> members = storage::ReadMembersOfDatabase(file);
+  return EtcdDatabase{std::move(file), index, format, std::move(members)};
 }
 
 std::string SnapshotPath(const EtcdPaths& paths, raft::EntryId id) {
@@ -73,9 +71,7 @@ absl::StatusOr<storage::EtcdMembers> AdvanceMembers(storage::EtcdMembers cluster
   while (index++ < wal.last().index.value) {
     if (!wal.MayChangeV2Store(index)) continue;
     const absl::StatusOr<etcdfilespb::Entry> entry = wal.Read(index);
-    absl::Status status =
-        entry.ok() ? storage::ApplyToEtcdMembers(*entry, &cluster) : entry.status();
-    if (!status.ok()) return status;
+    STELE_TRY(entry.ok() ? storage::ApplyToEtcdMembers(*entry, &cluster) : entry.status());
   }
   return cluster;
 }
@@ -84,13 +80,11 @@ absl::StatusOr<storage::EtcdMembers> MembersFromSnapFile(storage::FileSystem* fs
                                                          const EtcdPaths& paths,
                                                          const storage::EtcdWal& wal,
                                                          raft::EntryId snapshot) {
-  absl::Status status = CheckWalContinues(paths, wal, snapshot.index.value, "newest .snap file");
-  if (!status.ok()) return status;
+  STELE_TRY(CheckWalContinues(paths, wal, snapshot.index.value, "newest .snap file"));
   if (snapshot.index.value == 0) return AdvanceMembers({}, wal, 0);
   const std::string path = SnapshotPath(paths, snapshot);
-  const absl::StatusOr<std::string> file = fs->ReadAll(path);
-  if (!file.ok()) return file.status();
-  absl::StatusOr<storage::EtcdMembers> cluster = storage::ParseEtcdSnapshotFile(*file);
+  STELE_TRY_ASSIGN(const std::string file, fs->ReadAll(path));
+  absl::StatusOr<storage::EtcdMembers> cluster = storage::ParseEtcdSnapshotFile(file);
   if (!cluster.ok()) return Prefix(path + " is corrupt: ", cluster.status());
   return AdvanceMembers(*std::move(cluster), wal, snapshot.index.value);
 }
@@ -108,10 +102,9 @@ absl::Status CheckVoters(const storage::EtcdMembers& cluster, const storage::Etc
   std::uint64_t index = std::max(snapshot.index.value, wal.first_index() - 1);
   while (!disputed.empty() && index++ < wal.last().index.value) {
     if (!wal.MayChangeV2Store(index)) continue;
-    const absl::StatusOr<etcdfilespb::Entry> entry = wal.Read(index);
-    if (!entry.ok()) return entry.status();
+    STELE_TRY_ASSIGN(const etcdfilespb::Entry entry, wal.Read(index));
     etcdfilespb::ConfChange change;
-    if (entry->type() == etcdfilespb::Entry::CONF_CHANGE && change.ParseFromString(entry->data()) &&
+    if (entry.type() == etcdfilespb::Entry::CONF_CHANGE && change.ParseFromString(entry.data()) &&
         change.type() != etcdfilespb::ConfChange::UPDATE) {
       disputed.erase(change.member_id());
     }
@@ -127,7 +120,7 @@ absl::StatusOr<storage::EtcdMembers> MembersFromDatabase(const EtcdDatabase& dat
                                                          const storage::EtcdWal& wal,
                                                          raft::EntryId snapshot) {
   if (!database.members.ok()) return database.members.status();
-  if (absl::Status same = CheckVoters(*database.members, wal, snapshot); !same.ok()) return same;
+  STELE_TRY(CheckVoters(*database.members, wal, snapshot));
   return AdvanceMembers(*database.members, wal, database.applied_index);
 }
 
@@ -148,18 +141,17 @@ absl::StatusOr<stelepb::EtcdFingerprint> TakeFingerprint(storage::FileSystem* fs
                                                          const std::string& wal_file,
                                                          std::uint64_t wal_end) {
   constexpr std::uint64_t kReachBytes = 4096;
-  const absl::StatusOr<storage::BoltFile> database = storage::BoltFile::Open(fs, paths.database);
-  if (!database.ok()) return database.status();
+  STELE_TRY_ASSIGN(const storage::BoltFile database, storage::BoltFile::Open(fs, paths.database));
   stelepb::EtcdFingerprint fingerprint;
-  fingerprint.set_transaction(database->transaction());
-  fingerprint.set_database_bytes(database->size());
+  fingerprint.set_transaction(database.transaction());
+  fingerprint.set_database_bytes(database.size());
   if (wal_file.empty()) return fingerprint;
-  const absl::StatusOr<std::string> bytes = fs->ReadAt(
-      paths.wal + "/" + wal_file, wal_end - std::min(wal_end, kReachBytes), 2 * kReachBytes);
-  if (!bytes.ok()) return bytes.status();
+  STELE_TRY_ASSIGN(const std::string bytes,
+                   fs->ReadAt(paths.wal + "/" + wal_file, wal_end - std::min(wal_end, kReachBytes),
+                              2 * kReachBytes));
   fingerprint.set_wal_file(wal_file);
   fingerprint.set_wal_end(wal_end);
-  fingerprint.set_wal_crc(storage::wal::Crc32c(*bytes));
+  fingerprint.set_wal_crc(storage::wal::Crc32c(bytes));
   return fingerprint;
 }
 
@@ -204,13 +196,12 @@ absl::StatusOr<EtcdDir> ReadEtcdDir(storage::FileSystem* fs, const EtcdPaths& pa
   absl::StatusOr<EtcdDatabase> database = OpenEtcdDatabase(fs, paths.database);
   // The WAL of a newer etcd might look corrupt.
   if (absl::IsOutOfRange(database.status())) return database.status();
-  absl::StatusOr<storage::EtcdWal> wal = storage::EtcdWal::Open(fs, paths.wal);
-  if (!wal.ok()) return wal.status();
+  STELE_TRY_ASSIGN(storage::EtcdWal wal, storage::EtcdWal::Open(fs, paths.wal));
   if (!database.ok()) return database.status();
-  const std::uint64_t index_max = is_running ? database->applied_index : wal->last().index.value;
+  const std::uint64_t index_max = is_running ? database->applied_index : wal.last().index.value;
   const raft::EntryId recorded =
-      NewestSnapshot(*wal, [&](raft::EntryId id) { return id.index.value <= index_max; });
-  const raft::EntryId with_file = NewestSnapshot(*wal, [&](raft::EntryId id) {
+      NewestSnapshot(wal, [&](raft::EntryId id) { return id.index.value <= index_max; });
+  const raft::EntryId with_file = NewestSnapshot(wal, [&](raft::EntryId id) {
     return id.index.value <= index_max && fs->Exists(SnapshotPath(paths, id));
   });
   const std::string received = fmt::format("{}/{:016x}.snap.db", paths.snap, recorded.index.value);
@@ -220,7 +211,7 @@ absl::StatusOr<EtcdDir> ReadEtcdDir(storage::FileSystem* fs, const EtcdPaths& pa
   }
   const bool database_has_members = database->format == storage::EtcdFormat::kWithoutV2Store ||
                                     (database->format == storage::EtcdFormat::kUndecided &&
-                                     with_file.index.value + 1 < wal->first_index());
+                                     with_file.index.value + 1 < wal.first_index());
   const raft::EntryId snapshot = database_has_members ? recorded : with_file;
   // etcd commits its database before it takes a snapshot.
   if (database->applied_index < snapshot.index.value) {
@@ -228,24 +219,21 @@ absl::StatusOr<EtcdDir> ReadEtcdDir(storage::FileSystem* fs, const EtcdPaths& pa
                                            paths.database, database->applied_index,
                                            snapshot.index.value));
   }
-  absl::Status status = CheckWalContinues(paths, *wal, database->applied_index, "database");
-  if (!status.ok()) return status;
-  const absl::StatusOr<storage::EtcdMembers> cluster =
-      database_has_members ? MembersFromDatabase(*database, *wal, snapshot)
-                           : MembersFromSnapFile(fs, paths, *wal, snapshot);
-  if (!cluster.ok()) return cluster.status();
-  auto fingerprint = TakeFingerprint(fs, paths, wal->last_file(), wal->end_offset());
-  if (!fingerprint.ok()) return fingerprint.status();
-  const std::uint64_t commit = std::max(wal->hard_state().commit(), database->applied_index);
-  stelepb::EtcdLog log = DescribeEtcdLog(*wal, *cluster);
-  return EtcdDir{.wal = *std::move(wal),
+  STELE_TRY(CheckWalContinues(paths, wal, database->applied_index, "database"));
+  STELE_TRY_ASSIGN(const storage::EtcdMembers cluster,
+                   database_has_members ? MembersFromDatabase(*database, wal, snapshot)
+                                        : MembersFromSnapFile(fs, paths, wal, snapshot));
+  STELE_TRY_ASSIGN(auto fingerprint, TakeFingerprint(fs, paths, wal.last_file(), wal.end_offset()));
+  const std::uint64_t commit = std::max(wal.hard_state().commit(), database->applied_index);
+  stelepb::EtcdLog log = DescribeEtcdLog(wal, cluster);
+  return EtcdDir{.wal = std::move(wal),
                  .database = std::move(database->file),
                  .applied_index = database->applied_index,
                  .commit_index = commit,
-                 .is_changing_members = cluster->changed_at > commit,
+                 .is_changing_members = cluster.changed_at > commit,
                  .log = std::move(log),
-                 .fingerprint = *std::move(fingerprint),
-                 .v2_keys = cluster->v2_keys.Names()};
+                 .fingerprint = std::move(fingerprint),
+                 .v2_keys = cluster.v2_keys.Names()};
 }
 
 bool HasEtcdWal(storage::FileSystem* fs, const std::string& dir) {
@@ -274,13 +262,10 @@ bool HasEtcdRunSince(storage::FileSystem* fs, const EtcdPaths& paths,
 absl::StatusOr<std::unique_ptr<storage::FileLock>> LockEtcdDir(storage::FileSystem* fs,
                                                                const EtcdPaths& paths) {
   auto locks = std::make_unique<EtcdLocks>();
-  if (absl::Status status = locks->Add(paths.database); !status.ok()) return status;
-  const auto files = storage::ListEtcdWalFiles(fs, paths.wal);
-  if (!files.ok()) return files.status();
-  if (!files->empty()) {
-    if (absl::Status status = locks->Add(paths.wal + "/" + files->back()); !status.ok()) {
-      return status;
-    }
+  STELE_TRY(locks->Add(paths.database));
+  STELE_TRY_ASSIGN(const auto files, storage::ListEtcdWalFiles(fs, paths.wal));
+  if (!files.empty()) {
+    STELE_TRY(locks->Add(paths.wal + "/" + files.back()));
   }
   return std::unique_ptr<storage::FileLock>(std::move(locks));
 }

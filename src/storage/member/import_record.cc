@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "fmt/format.h"
+#include "src/base/status_macros.h"
 #include "src/storage/member/data_dir.h"
 #include "src/storage/replace_file.h"
 #include "src/storage/wal/crc32c.h"
@@ -27,11 +28,10 @@ absl::StatusOr<stelepb::EtcdFingerprint> ReadImportRecord(storage::FileSystem* f
                                                           const std::string& dir) {
   constexpr std::size_t kCrcDigits = 8;
   const std::string path = dir + "/" + kImportRecordName;
-  const absl::StatusOr<std::string> bytes = fs->ReadAll(path);
-  if (!bytes.ok()) return bytes.status();
-  const std::string line = bytes->substr(0, bytes->find('\n') + 1);
-  const std::string record = bytes->substr(std::min(bytes->size(), line.size() + kCrcDigits));
-  const bool is_intact = !line.empty() && FrameImportRecord(line, record) == *bytes;
+  STELE_TRY_ASSIGN(const std::string bytes, fs->ReadAll(path));
+  const std::string line = bytes.substr(0, bytes.find('\n') + 1);
+  const std::string record = bytes.substr(std::min(bytes.size(), line.size() + kCrcDigits));
+  const bool is_intact = !line.empty() && FrameImportRecord(line, record) == bytes;
   if (is_intact && line != kImportFormatLine) {
     return absl::UnimplementedError(path + " has the format of a later release");
   }

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "src/base/status_macros.h"
 #include "src/storage/engine/rocks_options.h"
 #include "src/storage/etcd/imported_state.h"
 #include "src/storage/member/boot_record.h"
@@ -57,19 +58,17 @@ absl::StatusOr<std::unique_ptr<ImportStaging>> ImportStaging::Begin(
     const absl::StatusOr<std::string> refusal = fs->ReadAll(dir + "/" + kRefusalName);
     if (refusal.ok()) return absl::FailedPreconditionError(*refusal);
     if (!absl::IsNotFound(refusal.status())) return refusal.status();
-    absl::Status removed = RemoveWithWal(fs, dir + "/member");
-    if (removed.ok()) removed = fs->RemoveTree(dir);
-    if (!removed.ok()) return removed;
+    STELE_TRY(RemoveWithWal(fs, dir + "/member"));
+    STELE_TRY(fs->RemoveTree(dir));
   }
-  if (absl::Status opened = staging->EmptyStore(); !opened.ok()) return opened;
+  STELE_TRY(staging->EmptyStore());
   return staging;
 }
 
 absl::Status ImportStaging::EmptyStore() {
   store_.reset();
-  absl::Status status = RemoveWithWal(fs_, member_dir());
-  if (status.ok()) status = MakeDirs(fs_, NewStoreDir(member_dir()));
-  if (!status.ok()) return status;
+  STELE_TRY(RemoveWithWal(fs_, member_dir()));
+  STELE_TRY(MakeDirs(fs_, NewStoreDir(member_dir())));
   storage::RocksEngineOptions options;
   options.block_cache_bytes = std::size_t{8} << 20U;  // every block is read once at most
   Disk::OpenedEngine store = disk_->OpenStore(NewStoreDir(member_dir()), options);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "fmt/format.h"
+#include "src/base/status_macros.h"
 #include "src/storage/member/data_dir.h"
 #include "src/storage/member/etcd_barrier.h"
 #include "src/storage/member/import_record.h"
@@ -28,8 +29,8 @@ absl::Status PrepareKeptWalDir(storage::FileSystem* fs, const std::string& wal_d
   std::string kept = wal_dir + "/" + kImportSwitch.aside;
   if (HasEntries(fs, kept)) kept = FreePath(fs, kept);
   record->set_kept_wal_dir(kept);
-  const absl::Status made = MakeDirs(fs, kept);
-  return made.ok() ? BarEtcdFromWalDir(fs, wal_dir) : made;
+  STELE_TRY(MakeDirs(fs, kept));
+  return BarEtcdFromWalDir(fs, wal_dir);
 }
 
 }  // namespace
@@ -72,12 +73,10 @@ absl::Status FinishImportSwitch(storage::FileSystem* fs, const std::string& memb
   const MemberSwitch change(fs, member_dir, kImportSwitch);
   if (!change.IsUnfinished()) return absl::OkStatus();
   if (fs->Exists(change.staged())) {
-    const absl::StatusOr<stelepb::EtcdFingerprint> record = ReadImportRecord(fs, change.staged());
-    if (!record.ok()) return record.status();
-    const std::filesystem::path kept = record->kept_wal_dir();
+    STELE_TRY_ASSIGN(const stelepb::EtcdFingerprint record, ReadImportRecord(fs, change.staged()));
+    const std::filesystem::path kept = record.kept_wal_dir();
     if (!kept.empty()) {
-      absl::Status moved = MoveEtcdWalFiles(fs, kept.parent_path(), kept);
-      if (!moved.ok()) return moved;
+      STELE_TRY(MoveEtcdWalFiles(fs, kept.parent_path(), kept));
     }
   }
   return change.Finish();
@@ -90,16 +89,14 @@ absl::Status MoveEtcdWalFiles(storage::FileSystem* fs, const std::string& from,
     return absl::FailedPreconditionError(
         fmt::format("{} is missing: mount the volume of --wal-dir", dir));
   }
-  const absl::StatusOr<std::vector<std::string>> names = fs->List(from);
-  if (!names.ok()) return names.status();
-  for (const std::string& name : *names) {
+  STELE_TRY_ASSIGN(const std::vector<std::string> names, fs->List(from));
+  for (const std::string& name : names) {
     if (!IsEtcdWalFile(name)) continue;
-    absl::Status moved =
-        fs->Rename(fmt::format("{}/{}", from, name), FreePath(fs, fmt::format("{}/{}", to, name)));
-    if (!moved.ok()) return moved;
+    STELE_TRY(
+        fs->Rename(fmt::format("{}/{}", from, name), FreePath(fs, fmt::format("{}/{}", to, name))));
   }
-  const absl::Status synced = fs->SyncDir(to);
-  return synced.ok() ? fs->SyncDir(from) : synced;
+  STELE_TRY(fs->SyncDir(to));
+  return fs->SyncDir(from);
 }
 
 }  // namespace stele::server

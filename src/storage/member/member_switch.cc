@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "fmt/format.h"
+#include "src/base/status_macros.h"
 #include "src/storage/member/set_aside.h"
 
 namespace stele::server {
@@ -68,36 +69,32 @@ absl::Status MemberSwitch::Finish() const {
 
 absl::Status MemberSwitch::MoveOldDataAside() const {
   for (const char* name : kMemberDataNames) {
-    if (absl::Status moved = MoveAside(name); !moved.ok()) return moved;
+    STELE_TRY(MoveAside(name));
   }
   // A crash during a write of the boot record leaves this file, which is never read.
   if (const std::string draft = member_ + "/boot.new"; fs_->Exists(draft)) {
-    if (absl::Status removed = fs_->Remove(draft); !removed.ok()) return removed;
+    STELE_TRY(fs_->Remove(draft));
   }
   return MoveDurably(fs_, staged_, placing_);
 }
 
 absl::Status MemberSwitch::PlaceNewData() const {
-  const absl::StatusOr<std::vector<std::string>> names = fs_->List(placing_);
-  if (!names.ok()) return names.status();
-  for (const std::string& name : *names) {
+  STELE_TRY_ASSIGN(const std::vector<std::string> names, fs_->List(placing_));
+  for (const std::string& name : names) {
     // An etcd that was started since a crash may have created this name again.
-    absl::Status status = MoveAside(name);
-    if (!status.ok()) return status;
-    status =
-        MoveDurably(fs_, fmt::format("{}/{}", placing_, name), fmt::format("{}/{}", member_, name));
-    if (!status.ok()) return status;
+    STELE_TRY(MoveAside(name));
+    STELE_TRY(MoveDurably(fs_, fmt::format("{}/{}", placing_, name),
+                          fmt::format("{}/{}", member_, name)));
   }
-  const absl::Status removed = fs_->Remove(placing_);
-  return removed.ok() ? fs_->SyncDir(member_) : removed;
+  STELE_TRY(fs_->Remove(placing_));
+  return fs_->SyncDir(member_);
 }
 
 absl::Status MemberSwitch::MoveAside(std::string_view name) const {
   const std::string path = fmt::format("{}/{}", member_, name);
   if (!fs_->Exists(path)) return absl::OkStatus();
-  absl::Status status = fs_->CreateDir(aside_);
-  if (status.ok()) status = fs_->SyncDir(member_);
-  if (!status.ok()) return status;
+  STELE_TRY(fs_->CreateDir(aside_));
+  STELE_TRY(fs_->SyncDir(member_));
   return MoveDurably(fs_, path, FreePath(fs_, fmt::format("{}/{}", aside_, name)));
 }
 

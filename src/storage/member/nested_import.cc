@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "fmt/format.h"
+#include "src/base/status_macros.h"
 #include "src/storage/member/data_dir.h"
 #include "src/storage/member/etcd_barrier.h"
 #include "src/storage/member/etcd_dir.h"
@@ -62,10 +63,9 @@ class NestedImportMove {
       absl::StatusOr<std::string> obstacle =
           change_.IsUnfinished() ? CheckIsCopied() : BeginSwitch(before_copy);
       if (!obstacle.ok() || !obstacle->empty()) return obstacle;
-      const absl::Status retired = MoveDurably(fs_, nested_, RetiredDir(dir_));
-      if (!retired.ok()) return retired;
+      STELE_TRY(MoveDurably(fs_, nested_, RetiredDir(dir_)));
     }
-    if (absl::Status cleared = ClearRetired(); !cleared.ok()) return cleared;
+    STELE_TRY(ClearRetired());
     return "";
   }
 
@@ -89,9 +89,8 @@ class NestedImportMove {
     if (!fs_->Exists(etcd_.database) || IsUnusedEtcdDatabase(fs_, etcd_.database)) {
       return absl::OkStatus();
     }
-    auto lock = LockEtcdDir(fs_, etcd_);
-    if (!lock.ok()) return lock.status();
-    etcd_lock_ = *std::move(lock);
+    STELE_TRY_ASSIGN(auto lock, LockEtcdDir(fs_, etcd_));
+    etcd_lock_ = std::move(lock);
     if (then.ok() && !HasEtcdRunSince(fs_, etcd_, *then)) return absl::OkStatus();
     return absl::AlreadyExistsError(
         then.ok() ? "etcd has run on it since the import, so each side may have writes that the "
@@ -103,17 +102,16 @@ class NestedImportMove {
   absl::StatusOr<std::string> BeginSwitch(const std::function<void()>& before_copy) {
     if (DataDir::HoldsOwnData(fs_, dir_)) return TwoCopies();
     const absl::StatusOr<stelepb::EtcdFingerprint> record = ReadImportRecord(fs_, nested_);
-    if (absl::Status status = CheckEtcdHasNotRun(record); !status.ok()) return status;
-    if (absl::Status status = PinWalLink(fs_, source_, wal_dir_); !status.ok()) return status;
-    if (const auto wal = LockLinkedWal(fs_, source_); !wal.ok()) return wal.status();
+    STELE_TRY(CheckEtcdHasNotRun(record));
+    STELE_TRY(PinWalLink(fs_, source_, wal_dir_));
+    STELE_TRY(LockLinkedWal(fs_, source_).status());
     std::string staged = source_;
     if (const absl::Status fit = Stage(before_copy, &staged); !fit.ok()) {
       if (fs_->Exists(member_)) BarEtcdFromMember(fs_, member_).IgnoreError();
       return std::string(fit.message());
     }
-    const absl::Status begun = BeginImportSwitch(fs_, member_, staged, wal_dir_,
-                                                 record.value_or(stelepb::EtcdFingerprint()));
-    if (!begun.ok()) return begun;
+    STELE_TRY(BeginImportSwitch(fs_, member_, staged, wal_dir_,
+                                record.value_or(stelepb::EtcdFingerprint())));
     return "";
   }
 
@@ -143,17 +141,15 @@ class NestedImportMove {
   // Its `member` is empty or was copied. The rest is set-aside data and self-signed certificates.
   absl::Status ClearRetired() const {
     const std::string retired = RetiredDir(dir_);
-    const absl::StatusOr<std::vector<std::string>> names = fs_->List(retired);
-    if (!names.ok()) return names.status();
-    for (const std::string& name : *names) {
+    STELE_TRY_ASSIGN(const std::vector<std::string> names, fs_->List(retired));
+    for (const std::string& name : names) {
       const std::string path = fmt::format("{}/{}", retired, name);
       const bool is_obsolete = name == "member" || name == "LOCK" || name == kImportRecordName;
-      absl::Status status = is_obsolete ? fs_->RemoveTree(path)
-                                        : SetAside(fs_, path, fmt::format("{}/{}", dir_, name));
-      if (!status.ok()) return status;
+      STELE_TRY(is_obsolete ? fs_->RemoveTree(path)
+                            : SetAside(fs_, path, fmt::format("{}/{}", dir_, name)));
     }
-    const absl::Status removed = fs_->Remove(retired);
-    return removed.ok() ? fs_->SyncDir(dir_) : removed;
+    STELE_TRY(fs_->Remove(retired));
+    return fs_->SyncDir(dir_);
   }
 
   storage::FileSystem* const fs_;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "fmt/format.h"
+#include "src/base/status_macros.h"
 #include "src/base/version.h"
 #include "src/storage/engine/rocks_engine.h"
 #include "src/storage/member/boot_record.h"
@@ -35,9 +36,9 @@ absl::StatusOr<Layout> FindLayout(storage::FileSystem* fs, const std::string& gi
   std::error_code error;
   files::path dir = files::canonical(DataDir::Resolve(fs, given), error);
   if (error) return absl::NotFoundError(fmt::format("{}: {}", given, error.message()));
-  if (const auto listed = fs->List(dir); !listed.ok()) return listed.status();
+  STELE_TRY(fs->List(dir).status());
   if (fs->Exists(dir / "member")) dir /= "member";
-  if (const auto listed = fs->List(dir); !listed.ok()) return listed.status();
+  STELE_TRY(fs->List(dir).status());
   if (dir.filename() == "member" && DataDir::IsSwitching(fs, dir.parent_path())) {
     return absl::FailedPreconditionError(fmt::format(
         "{}: a change of its data was interrupted: start the member, which finishes it", given));
@@ -97,7 +98,7 @@ absl::StatusOr<std::unique_ptr<storage::LogStore>> OpenCopyOfLog(storage::FileSy
     if (reached.segment != 0) return absl::DataLossError("it is missing");
     return std::unique_ptr<storage::LogStore>();
   }
-  if (absl::Status copied = CopyTree(layout.wal, copy); !copied.ok()) return copied;
+  STELE_TRY(CopyTree(layout.wal, copy));
   auto log = storage::LogStore::Open(fs, copy, {});
   if (log.ok() && (*log)->end() < reached) return absl::DataLossError("its end is missing");
   return log;
@@ -110,16 +111,15 @@ absl::StatusOr<std::unique_ptr<CurrentStore>> OpenAndReplay(storage::FileSystem*
   LocalDisk disk(fs);
   std::string received;
   if (log != nullptr) {
-    if (absl::Status fit = CheckStoreCanBeOpened(&disk, stores, *log); !fit.ok()) return fit;
+    STELE_TRY(CheckStoreCanBeOpened(&disk, stores, *log));
     received = SnapshotStoreName(log->LatestSnapshot().last.index);
   }
   auto store = CurrentStore::Open(fs, stores, received, [](const std::string& dir) {
     return storage::OpenRocksEngine(dir, {});
   });
   if (!store.ok() || log == nullptr) return store;
-  absl::Status status = FinishInstall(*log, store->get());
-  if (status.ok()) status = ReplayLog(*log, log->last_index(), &(*store)->state_machine());
-  if (!status.ok()) return status;
+  STELE_TRY(FinishInstall(*log, store->get()));
+  STELE_TRY(ReplayLog(*log, log->last_index(), &(*store)->state_machine()));
   return store;
 }
 
@@ -127,39 +127,37 @@ absl::StatusOr<std::unique_ptr<CurrentStore>> OpenAndReplay(storage::FileSystem*
 
 absl::StatusOr<OfflineBackup> OpenOfflineBackup(storage::FileSystem* fs, const std::string& dir,
                                                 const std::string& work_dir) {
-  const absl::StatusOr<Layout> layout = FindLayout(fs, dir);
-  if (!layout.ok()) return layout.status();
+  STELE_TRY_ASSIGN(const Layout layout, FindLayout(fs, dir));
   // A lock that cannot be taken for another reason, as on a read-only disk, keeps no member out.
   absl::StatusOr<std::unique_ptr<storage::FileLock>> lock;
-  if (!layout->lock.empty() && fs->Exists(layout->lock)) lock = fs->Lock(layout->lock);
+  if (!layout.lock.empty() && fs->Exists(layout.lock)) lock = fs->Lock(layout.lock);
   if (absl::IsAborted(lock.status())) {
     return absl::AbortedError(fmt::format("{}: stop the member, or save it through --endpoints",
                                           std::string(lock.status().message())));
   }
   absl::StatusOr<std::unique_ptr<storage::FileLock>> wal_lock = nullptr;
-  if (!layout->wal.empty()) wal_lock = LockLinkedWal(fs, layout->member);
-  if (!wal_lock.ok() && (absl::IsAborted(wal_lock.status()) || !fs->List(layout->wal).ok())) {
+  if (!layout.wal.empty()) wal_lock = LockLinkedWal(fs, layout.member);
+  if (!wal_lock.ok() && (absl::IsAborted(wal_lock.status()) || !fs->List(layout.wal).ok())) {
     return wal_lock.status();
   }
   stelepb::BootRecord boot;
-  if (!layout->member.empty()) {
-    boot = ReadBootRecord(fs, layout->member).value_or(std::nullopt).value_or(boot);
+  if (!layout.member.empty()) {
+    boot = ReadBootRecord(fs, layout.member).value_or(std::nullopt).value_or(boot);
   }
-  const auto log = OpenCopyOfLog(fs, *layout, boot, work_dir + "/wal");
+  const auto log = OpenCopyOfLog(fs, layout, boot, work_dir + "/wal");
   if (absl::IsDataLoss(log.status())) {
     return absl::DataLossError(fmt::format(
         "the WAL in {0} is damaged: {1}; --data-dir {0}/store saves the store alone, which may "
         "lack the latest writes",
-        layout->member, std::string(log.status().message())));
+        layout.member, std::string(log.status().message())));
   }
   if (!log.ok()) return log.status();
   const std::string stores = work_dir + "/store";
-  if (!layout->stores.empty()) {
-    if (absl::Status copied = CopyTree(layout->stores, stores); !copied.ok()) return copied;
+  if (!layout.stores.empty()) {
+    STELE_TRY(CopyTree(layout.stores, stores));
   }
-  const auto store = OpenAndReplay(fs, stores, log->get());
-  if (!store.ok()) return store.status();
-  const storage::StateMachine& machine = (*store)->state_machine();
+  STELE_TRY_ASSIGN(const auto store, OpenAndReplay(fs, stores, log->get()));
+  const storage::StateMachine& machine = store->state_machine();
   if (machine.applied_index().value == 0) {
     return absl::FailedPreconditionError(fmt::format("{} holds no entry to save", dir));
   }
@@ -178,10 +176,9 @@ absl::StatusOr<OfflineBackup> OpenOfflineBackup(storage::FileSystem* fs, const s
   header.set_revision(machine.View()->current_revision());
   header.set_stele_version(ReleaseVersion());
   const std::string checkpoint = work_dir + "/checkpoint";
-  if (absl::Status made = (*store)->engine().Checkpoint(checkpoint); !made.ok()) return made;
-  auto source = storage::BackupSource::Open(fs, checkpoint, std::move(header));
-  if (!source.ok()) return source.status();
-  backup.source = *std::move(source);
+  STELE_TRY(store->engine().Checkpoint(checkpoint));
+  STELE_TRY_ASSIGN(auto source, storage::BackupSource::Open(fs, checkpoint, std::move(header)));
+  backup.source = std::move(source);
   return backup;
 }
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "fmt/format.h"
+#include "src/base/status_macros.h"
 #include "src/storage/member/boot_record.h"
 #include "src/storage/member/current_store.h"
 #include "src/storage/state_machine/history.h"
@@ -15,9 +16,8 @@ namespace stele::server {
 namespace {
 
 absl::StatusOr<stelepb::History> HistoryOfStoreInForce(Disk* disk, const std::string& stores) {
-  const absl::StatusOr<std::string> name = StoreInForce(disk->files(), stores);
-  if (!name.ok()) return name.status();
-  return ReadStoredHistory(disk, stores + "/" + *name);
+  STELE_TRY_ASSIGN(const std::string name, StoreInForce(disk->files(), stores));
+  return ReadStoredHistory(disk, stores + "/" + name);
 }
 
 // Whether `cluster` holds `base` and all entries of `log`, which must reach back to `base`.
@@ -48,9 +48,8 @@ bool HoldsWithLog(const stelepb::History& cluster, stelepb::History base,
 }  // namespace
 
 absl::StatusOr<stelepb::History> ReadStoredHistory(Disk* disk, const std::string& dir) {
-  const auto engine = disk->OpenStoreReadOnly(dir);
-  if (!engine.ok()) return engine.status();
-  return storage::ReadHistory(*(*engine)->Snapshot());
+  STELE_TRY_ASSIGN(const auto engine, disk->OpenStoreReadOnly(dir));
+  return storage::ReadHistory(*engine->Snapshot());
 }
 
 absl::Status CheckStoreCanBeOpened(Disk* disk, const std::string& stores,
@@ -59,14 +58,13 @@ absl::Status CheckStoreCanBeOpened(Disk* disk, const std::string& stores,
   if (needed == 0) return absl::OkStatus();
   // A snapshot whose installation a crash interrupted takes the place of the store in force.
   const std::string received = stores + "/" + SnapshotStoreName(log.LatestSnapshot().last.index);
-  const absl::StatusOr<stelepb::History> history = disk->files()->Exists(received)
+  STELE_TRY_ASSIGN(const stelepb::History history, disk->files()->Exists(received)
                                                        ? ReadStoredHistory(disk, received)
-                                                       : HistoryOfStoreInForce(disk, stores);
-  if (!history.ok()) return history.status();
-  if (history->index() >= needed) return absl::OkStatus();
+                                                       : HistoryOfStoreInForce(disk, stores));
+  if (history.index() >= needed) return absl::OkStatus();
   return absl::DataLossError(
       fmt::format("{}: holds entries up to {} only, but the log begins at {}", stores,
-                  history->index(), needed + 1));
+                  history.index(), needed + 1));
 }
 
 bool ClusterHoldsAllOf(Disk* disk, const std::string& dir, const stelepb::History& cluster) {

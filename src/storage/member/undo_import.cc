@@ -8,6 +8,7 @@
 
 #include "fmt/format.h"
 #include "proto/command.pb.h"
+#include "src/base/status_macros.h"
 #include "src/storage/deep_message.h"
 #include "src/storage/member/boot_record.h"
 #include "src/storage/member/data_dir.h"
@@ -110,8 +111,8 @@ class ImportUndo {
     }
     const auto wal_lock = LockLinkedWal(fs_, member_);
     if (absl::IsAborted(wal_lock.status())) return wal_lock.status();
-    absl::Status status = discard_writes ? absl::OkStatus() : CheckNothingWasWritten(fs_, member_);
-    return status.ok() ? change_.Begin(kept) : status;
+    STELE_TRY(discard_writes ? absl::OkStatus() : CheckNothingWasWritten(fs_, member_));
+    return change_.Begin(kept);
   }
 
   absl::Status Finish() const {

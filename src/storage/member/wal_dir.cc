@@ -6,6 +6,7 @@
 
 #include "fmt/format.h"
 #include "src/base/prefix.h"
+#include "src/base/status_macros.h"
 #include "src/storage/member/data_dir.h"
 #include "src/storage/member/etcd_barrier.h"
 
@@ -25,14 +26,14 @@ std::filesystem::path NormalPath(const std::filesystem::path& path) {
 absl::Status LinkWal(storage::FileSystem* fs, const std::string& member_dir,
                      const std::string& target) {
   const std::string draft = member_dir + "/wal.new";
-  if (absl::Status removed = fs->RemoveTree(draft); !removed.ok()) return removed;
+  STELE_TRY(fs->RemoveTree(draft));
   std::error_code error;
   std::filesystem::create_directory_symlink(target, draft, error);
   if (error) {
     return absl::InternalError(fmt::format("cannot create link {}: {}", draft, error.message()));
   }
-  const absl::Status renamed = fs->Rename(draft, member_dir + "/wal");
-  return renamed.ok() ? fs->SyncDir(member_dir) : renamed;
+  STELE_TRY(fs->Rename(draft, member_dir + "/wal"));
+  return fs->SyncDir(member_dir);
 }
 
 }  // namespace
@@ -97,15 +98,13 @@ absl::StatusOr<bool> RelinkWal(storage::FileSystem* fs, const std::string& membe
       !std::filesystem::is_directory(target, error)) {
     return false;
   }
-  if (absl::Status status = LinkWal(fs, member_dir, target); !status.ok()) return status;
+  STELE_TRY(LinkWal(fs, member_dir, target));
   return true;
 }
 
 absl::Status PinWalLink(storage::FileSystem* fs, const std::string& member_dir,
                         const std::string& wal_dir) {
-  if (const auto relinked = RelinkWal(fs, member_dir, wal_dir); !relinked.ok()) {
-    return relinked.status();
-  }
+  STELE_TRY(RelinkWal(fs, member_dir, wal_dir).status());
   const std::string linked = LinkedWal(member_dir);
   return linked.empty() ? absl::OkStatus() : LinkWal(fs, member_dir, linked);
 }
@@ -133,7 +132,7 @@ absl::StatusOr<std::unique_ptr<storage::FileLock>> LockLinkedWal(storage::FileSy
 absl::Status RemoveWithWal(storage::FileSystem* fs, const std::string& member_dir) {
   // The WAL goes first, because nothing would find it without the link.
   if (const auto lock = LockLinkedWal(fs, member_dir); lock.ok() && *lock != nullptr) {
-    if (absl::Status removed = fs->RemoveTree(LinkedWal(member_dir)); !removed.ok()) return removed;
+    STELE_TRY(fs->RemoveTree(LinkedWal(member_dir)));
   }
   return fs->RemoveTree(member_dir);
 }

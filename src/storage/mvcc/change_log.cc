@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "src/base/status_macros.h"
 #include "src/storage/mvcc/errors.h"
 #include "src/storage/mvcc/event_reader.h"
 #include "src/storage/mvcc/key_codec.h"
@@ -56,9 +57,8 @@ class ChangePage {
 
   absl::Status FillFromOneKey(Revision newest) {
     const std::string& key = interval_.begin();
-    const absl::StatusOr<std::optional<KeyMeta>> live = latest_.Find(key);
-    if (!live.ok()) return live.status();
-    if (*live && (*live)->mod <= newest) LoadAndOffer((*live)->mod);
+    STELE_TRY_ASSIGN(const std::optional<KeyMeta> live, latest_.Find(key));
+    if (live && live->mod <= newest) LoadAndOffer(live->mod);
     std::string engine_key;
     EncodeHistoryKey(key, Revision{0, 0}, &engine_key);
     const std::unique_ptr<Iterator> older =

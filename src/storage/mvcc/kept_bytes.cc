@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "src/base/status_macros.h"
 #include "src/storage/mvcc/key_codec.h"
 #include "src/storage/mvcc/meta_keys.h"
 #include "src/storage/mvcc/record_codec.h"
@@ -29,11 +30,10 @@ std::string PrefixOfCount(const KeptBytes::Compaction& compaction) {
 
 absl::Status KeptBytes::Open(const EngineSnapshot& snapshot, std::int64_t current_revision,
                              const Compaction& compaction) {
-  const auto saved = snapshot.Get(Family::kMeta, kKeptBytesKey);
-  if (!saved.ok()) return saved.status();
+  STELE_TRY_ASSIGN(const auto saved, snapshot.Get(Family::kMeta, kKeptBytesKey));
   newer_from_ = {current_revision + 1, 0};
   if (current_revision == 1) next_ = newer_from_;  // nothing was ever written
-  const std::string record = saved->value_or("");
+  const std::string record = saved.value_or("");
   const std::string prefix = PrefixOfCount(compaction);
   const std::size_t key_at = prefix.size() + 8;
   Revision next;

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 
+#include "src/base/status_macros.h"
 #include "src/storage/mvcc/key_codec.h"
 #include "src/storage/mvcc/lease_index.h"
 #include "src/storage/mvcc/record_codec.h"
@@ -29,12 +30,11 @@ absl::Status UndoChange(const EngineSnapshot& snapshot, Revision revision,
   }
 
   EncodeHistoryKey(change.key, change.prev, &engine_key);
-  const absl::StatusOr<std::optional<std::string>> bytes =
-      snapshot.Get(Family::kHistory, engine_key);
-  if (!bytes.ok()) return bytes.status();
+  STELE_TRY_ASSIGN(const std::optional<std::string> bytes,
+                   snapshot.Get(Family::kHistory, engine_key));
   bool tombstone = false;
   KeyMeta before;
-  if (!*bytes || !DecodeHistoryMeta(**bytes, change.prev, &tombstone, &before) || tombstone) {
+  if (!bytes || !DecodeHistoryMeta(*bytes, change.prev, &tombstone, &before) || tombstone) {
     return DamagedRecord("previous version in a partial revision");
   }
   batch->Delete(Family::kHistory, engine_key);

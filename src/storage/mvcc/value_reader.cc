@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/functional/function_ref.h"
+#include "src/base/status_macros.h"
 #include "src/storage/mvcc/key_codec.h"
 #include "src/storage/mvcc/key_value_wire.h"
 
@@ -78,10 +79,9 @@ class ValueReader {
     std::string engine_key;
     for (std::size_t i = 0; i < found_.size() && !stopped_; ++i) {
       EncodeRevisionKey(found_[i].meta.mod, &engine_key);
-      const absl::StatusOr<std::optional<std::string>> record =
-          snapshot_.Get(Family::kRev, engine_key);
-      if (!record.ok()) return record.status();
-      if (absl::Status status = Offer(i, *record, nullptr); !status.ok()) return status;
+      STELE_TRY_ASSIGN(const std::optional<std::string> record,
+                       snapshot_.Get(Family::kRev, engine_key));
+      STELE_TRY(Offer(i, record, nullptr));
     }
     return absl::OkStatus();
   }
@@ -96,9 +96,7 @@ class ValueReader {
       if (!Reach(engine_key, iterator.get())) {
         return iterator->status().ok() ? DamagedRecord("version of a key") : iterator->status();
       }
-      if (absl::Status status = Offer(position, iterator->value(), nullptr); !status.ok()) {
-        return status;
-      }
+      STELE_TRY(Offer(position, iterator->value(), nullptr));
     }
     return absl::OkStatus();
   }
@@ -112,17 +110,14 @@ class ValueReader {
     for (std::size_t i = 0; i < count; ++i) {
       EncodeRevisionKey(found_[positions[i]].meta.mod, &engine_keys_[i]);
     }
-    const absl::StatusOr<HeldValues> held = snapshot_.GetMany(Family::kRev, engine_keys_);
-    if (!held.ok()) return held.status();
+    STELE_TRY_ASSIGN(const HeldValues held, snapshot_.GetMany(Family::kRev, engine_keys_));
     std::size_t bytes = 0;
-    for (const auto& record : held->values) bytes += record ? record->size() : 0;
+    for (const auto& record : held.values) bytes += record ? record->size() : 0;
     // The owner holds the blocks of the small values, too.
-    const bool is_worth_keeping = held->may_keep && bytes >= count * kLargeValueBytes;
-    const Owner owner = is_worth_keeping ? held->owner : nullptr;
+    const bool is_worth_keeping = held.may_keep && bytes >= count * kLargeValueBytes;
+    const Owner owner = is_worth_keeping ? held.owner : nullptr;
     for (std::size_t i = 0; i < count && !stopped_; ++i) {
-      if (absl::Status status = Offer(positions[i], held->values[i], owner); !status.ok()) {
-        return status;
-      }
+      STELE_TRY(Offer(positions[i], held.values[i], owner));
     }
     return absl::OkStatus();
   }

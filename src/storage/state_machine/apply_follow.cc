@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "src/base/quota_names.h"
+#include "src/base/status_macros.h"
 #include "src/storage/auth/auth_changes.h"
 #include "src/storage/mvcc/errors.h"
 #include "src/storage/state_machine/apply_pass.h"
@@ -63,15 +64,14 @@ absl::Status ChangePlan(ApplyPass& pass, raft::Index index, const FollowCommand:
 // Clears *may_be_expiry unless the event deletes a key that has a lease.
 absl::Status CopyEvent(ApplyPass& pass, mvccpb::Event* event, bool* may_be_expiry) {
   mvccpb::KeyValue& kv = *event->mutable_kv();
-  const absl::StatusOr<std::optional<KeyMeta>> found = pass.writes.Find(kv.key());
-  if (!found.ok()) return found.status();
-  const std::optional<KeyMeta>& before = *found;
+  STELE_TRY_ASSIGN(const std::optional<KeyMeta> found, pass.writes.Find(kv.key()));
+  const std::optional<KeyMeta>& before = found;
   if (event->type() == mvccpb::Event::DELETE) {
     if (!before) return RevisionDoesNotFitError();
     ++pass.output.counts.deletes;
     *may_be_expiry &= before->lease != 0;
-    const absl::Status noted = pass.quotas.NoteChange(pass.writes, kv.key(), before, std::nullopt);
-    return noted.ok() ? pass.writes.Delete(kv.key(), *before) : noted;
+    STELE_TRY(pass.quotas.NoteChange(pass.writes, kv.key(), before, std::nullopt));
+    return pass.writes.Delete(kv.key(), *before);
   }
   const std::int64_t created = before ? before->create_revision : kv.mod_revision();
   if (kv.key().empty() || kv.create_revision() != created ||
@@ -101,9 +101,7 @@ absl::Status CopyRevision(ApplyPass& pass, FollowCommand::Revision* copied) {
     if (!staged.ok()) return staged.status();
     auto* const changes = number < copied->pieces() ? &*staged : copied->mutable_changes();
     for (mvccpb::Event& event : *changes->mutable_events()) {
-      if (absl::Status status = CopyEvent(pass, &event, &may_be_expiry); !status.ok()) {
-        return status;
-      }
+      STELE_TRY(CopyEvent(pass, &event, &may_be_expiry));
     }
   }
   if (!pass.writes.HasDraft()) return RevisionDoesNotFitError();
@@ -150,12 +148,11 @@ absl::Status DrainPiece(ApplyPass& pass, const FollowCommand::Drain& drain, Foll
       drain.number() != copy.drained_pieces()) {
     return FollowStateChangedError();
   }
-  const auto piece = ReadStagedPiece(pass.writes.base(), drain.number());
-  if (!piece.ok()) return piece.status();
-  const auto difference = LoadPiece(*piece, pass.writes.base(), &pass.quotas, &pass.batch);
-  if (!difference.ok()) return difference.status();
-  pass.writes.NoteLoadedKeys(*difference);
-  GrantCopied(pass, piece->leases());
+  STELE_TRY_ASSIGN(const auto piece, ReadStagedPiece(pass.writes.base(), drain.number()));
+  STELE_TRY_ASSIGN(const auto difference,
+                   LoadPiece(piece, pass.writes.base(), &pass.quotas, &pass.batch));
+  pass.writes.NoteLoadedKeys(difference);
+  GrantCopied(pass, piece.leases());
   pass.batch.Delete(Family::kMeta, StagedPieceKey(drain.number()));
   copy.set_drained_pieces(drain.number() + 1);
   if (copy.drained_pieces() == copy.staged_pieces()) {
@@ -172,9 +169,8 @@ absl::Status CopyLeases(ApplyPass& pass, const FollowCommand::Leases& leases) {
   GrantCopied(pass, leases.granted());
   for (const std::int64_t id : leases.gone()) {
     if (!pass.leases.Contains(id)) continue;
-    const absl::StatusOr<KeyPage> page = pass.writes.LeaseKeyPage(id, "");
-    if (!page.ok()) return page.status();
-    if (!page->keys.empty() || page->next) continue;
+    STELE_TRY_ASSIGN(const KeyPage page, pass.writes.LeaseKeyPage(id, ""));
+    if (!page.keys.empty() || page.next) continue;
     pass.leases.Revoke(id, &pass.batch);
     pass.quotas.NoteRevoke(id, &pass.batch);
     pass.output.lease_changes.push_back({LeaseChange::Kind::kRevoked, id, 0});

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "src/base/status_macros.h"
 #include "src/storage/mvcc/meta_keys.h"
 #include "src/storage/mvcc/record_codec.h"
 #include "src/storage/state_machine/stored_state.h"
@@ -114,21 +115,17 @@ bool Holds(const History& whole, const History& part) {
 }
 
 absl::StatusOr<History> ReadHistory(const EngineSnapshot& snapshot) {
-  const absl::StatusOr<std::optional<std::string>> bytes = snapshot.Get(Family::kMeta, kStateKey);
-  if (!bytes.ok()) return bytes.status();
-  const absl::StatusOr<StoredState> state =
-      bytes->has_value() ? DecodeStoredState(bytes->value_or("")) : StoredState();
-  if (!state.ok()) return state.status();
+  STELE_TRY_ASSIGN(const std::optional<std::string> bytes, snapshot.Get(Family::kMeta, kStateKey));
+  STELE_TRY_ASSIGN(const StoredState state,
+                   bytes.has_value() ? DecodeStoredState(bytes.value_or("")) : StoredState());
   History history;
-  const absl::StatusOr<std::optional<std::string>> terms = snapshot.Get(Family::kMeta, kTermsKey);
-  if (!terms.ok()) return terms.status();
-  if (!history.ParseFromString(terms->value_or(""))) return DamagedRecord("terms");
-  const absl::StatusOr<std::uint64_t> id = ReadHistoryId(snapshot);
-  if (!id.ok()) return id.status();
-  history.set_id(*id);
-  history.set_index(state->applied.index.value);
-  history.set_term(state->applied.term.value);
-  history.set_revision(state->current_revision);
+  STELE_TRY_ASSIGN(const std::optional<std::string> terms, snapshot.Get(Family::kMeta, kTermsKey));
+  if (!history.ParseFromString(terms.value_or(""))) return DamagedRecord("terms");
+  STELE_TRY_ASSIGN(const std::uint64_t id, ReadHistoryId(snapshot));
+  history.set_id(id);
+  history.set_index(state.applied.index.value);
+  history.set_term(state.applied.term.value);
+  history.set_revision(state.current_revision);
   return history;
 }
 

@@ -2,15 +2,15 @@
 
 #include <optional>
 
+#include "src/base/status_macros.h"
 #include "src/storage/mvcc/meta_keys.h"
 #include "src/storage/mvcc/record_codec.h"
 
 namespace stele::storage {
 
 absl::Status FollowTable::Open(const EngineSnapshot& snapshot) {
-  absl::StatusOr<stelepb::FollowState> state = ReadFollowState(snapshot);
-  if (!state.ok()) return state.status();
-  state_ = std::make_shared<const stelepb::FollowState>(*std::move(state));
+  STELE_TRY_ASSIGN(stelepb::FollowState state, ReadFollowState(snapshot));
+  state_ = std::make_shared<const stelepb::FollowState>(std::move(state));
   return absl::OkStatus();
 }
 
@@ -21,10 +21,9 @@ void FollowTable::Save(stelepb::FollowState state, WriteBatch* batch) {
 }
 
 absl::StatusOr<stelepb::FollowState> ReadFollowState(const EngineSnapshot& snapshot) {
-  const absl::StatusOr<std::optional<std::string>> bytes = snapshot.Get(Family::kMeta, kFollowKey);
-  if (!bytes.ok()) return bytes.status();
+  STELE_TRY_ASSIGN(const std::optional<std::string> bytes, snapshot.Get(Family::kMeta, kFollowKey));
   stelepb::FollowState state;
-  if (!state.ParseFromString(bytes->value_or(""))) return DamagedRecord("state of following");
+  if (!state.ParseFromString(bytes.value_or(""))) return DamagedRecord("state of following");
   return state;
 }
 
@@ -32,10 +31,9 @@ std::string StagedPieceKey(std::uint32_t number) { return TableKey(kStagedTable,
 
 absl::StatusOr<stelepb::CopiedChanges> ReadStagedPiece(const EngineSnapshot& snapshot,
                                                        std::uint32_t number) {
-  const auto bytes = snapshot.Get(Family::kMeta, StagedPieceKey(number));
-  if (!bytes.ok()) return bytes.status();
+  STELE_TRY_ASSIGN(const auto bytes, snapshot.Get(Family::kMeta, StagedPieceKey(number)));
   stelepb::CopiedChanges changes;
-  if (!bytes->has_value() || !changes.ParseFromString(**bytes)) return DamagedRecord("staged copy");
+  if (!bytes.has_value() || !changes.ParseFromString(*bytes)) return DamagedRecord("staged copy");
   return changes;
 }
 

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "src/base/status_macros.h"
 #include "src/storage/mvcc/change_writer.h"
 #include "src/storage/mvcc/snapshot_source.h"
 
@@ -54,19 +55,16 @@ absl::StatusOr<std::int64_t> LoadPiece(const stelepb::CopiedChanges& piece,
   for (int i = 0; i < piece.events_size(); ++i) {
     const mvccpb::KeyValue& kv = piece.events(i).kv();
     const Revision revision{kv.mod_revision(), piece.subs(i)};
-    const absl::StatusOr<std::optional<KeyMeta>> before = keys.Find(kv.key());
-    if (!before.ok()) return before.status();
+    STELE_TRY_ASSIGN(const std::optional<KeyMeta> before, keys.Find(kv.key()));
     std::optional<KeyMeta> after;
     std::optional<std::size_t> size;
     if (piece.events(i).type() == mvccpb::Event::PUT) {
       after = KeyMeta{revision, kv.create_revision(), kv.version(), kv.lease()};
       size = kv.value().size();
     }
-    if (absl::Status noted = quotas->NoteChange(keys, kv.key(), *before, size); !noted.ok()) {
-      return noted;
-    }
-    writer.Write({kv.key(), *before, after, kv.value(), revision}, [](const std::string&, bool) {});
-    difference += (after ? 1 : 0) - (*before ? 1 : 0);
+    STELE_TRY(quotas->NoteChange(keys, kv.key(), before, size));
+    writer.Write({kv.key(), before, after, kv.value(), revision}, [](const std::string&, bool) {});
+    difference += (after ? 1 : 0) - (before ? 1 : 0);
     keys.Note(kv, after);
   }
   return difference;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/raft/check.h"
 #include "src/storage/mvcc/meta_keys.h"
 #include "src/storage/tables/setting_table.h"
@@ -27,9 +28,8 @@ std::string UseName(const std::string& setting) { return std::string(kUseSetting
 }  // namespace
 
 absl::Status QuotaTable::Open(const EngineSnapshot& snapshot) {
-  const absl::StatusOr<std::vector<stelepb::Setting>> settings = ReadSettings(snapshot, "");
-  if (!settings.ok()) return settings.status();
-  for (const stelepb::Setting& setting : *settings) {
+  STELE_TRY_ASSIGN(const std::vector<stelepb::Setting> settings, ReadSettings(snapshot, ""));
+  for (const stelepb::Setting& setting : settings) {
     if (const std::optional<QuotaName> name = ParseQuotaSetting(setting.name())) {
       Quota& quota = quotas_[setting.name()];
       quota.name = *name;
@@ -97,10 +97,9 @@ absl::Status QuotaTable::CountOlderKeys(const KeySource& keys, Quota* quota) con
       counts.cursor = cursor->key();
       break;
     }
-    const absl::StatusOr<std::int64_t> size = SizeOf(keys, cursor->key(), cursor->meta());
-    if (!size.ok()) return size.status();
+    STELE_TRY_ASSIGN(const std::int64_t size, SizeOf(keys, cursor->key(), cursor->meta()));
     ++counts.keys;
-    counts.bytes += *size;
+    counts.bytes += size;
   }
   return cursor->status();
 }
@@ -111,7 +110,7 @@ absl::StatusOr<std::int64_t> QuotaTable::SizeOf(const KeySource& keys, std::stri
     return std::ssize(key) + std::ssize(known->value());
   }
   mvccpb::KeyValue kv;
-  if (absl::Status loaded = keys.Load(key, meta, &kv); !loaded.ok()) return loaded;
+  STELE_TRY(keys.Load(key, meta, &kv));
   return std::ssize(key) + std::ssize(kv.value());
 }
 
@@ -128,9 +127,8 @@ absl::Status QuotaTable::Draft(const KeySource& keys, std::string_view key,
     const std::string& cursor = quota.counts.cursor;
     if (!key.starts_with(quota.name.name) || (!cursor.empty() && key >= cursor)) continue;
     if (!growth) {
-      const absl::StatusOr<std::int64_t> old_size = before ? SizeOf(keys, key, *before) : 0;
-      if (!old_size.ok()) return old_size.status();
-      growth = (value_size ? static_cast<std::int64_t>(key.size() + *value_size) : 0) - *old_size;
+      STELE_TRY_ASSIGN(const std::int64_t old_size, before ? SizeOf(keys, key, *before) : 0);
+      growth = (value_size ? static_cast<std::int64_t>(key.size() + *value_size) : 0) - old_size;
     }
     quota.draft_keys += (value_size ? 1 : 0) - (before ? 1 : 0);
     quota.draft_bytes += *growth;

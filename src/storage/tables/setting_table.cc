@@ -3,6 +3,7 @@
 #include <memory>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/storage/mvcc/meta_keys.h"
 #include "src/storage/mvcc/record_codec.h"
 
@@ -15,10 +16,9 @@ absl::Status SettingChangedError() {
 }
 
 absl::Status SettingTable::Open(const EngineSnapshot& snapshot) {
-  const absl::StatusOr<std::vector<stelepb::Setting>> settings = ReadSettings(snapshot, "");
-  if (!settings.ok()) return settings.status();
+  STELE_TRY_ASSIGN(const std::vector<stelepb::Setting> settings, ReadSettings(snapshot, ""));
   versions_.clear();
-  for (const stelepb::Setting& setting : *settings) {
+  for (const stelepb::Setting& setting : settings) {
     // The records of version 0 are those in which quota_table.h keeps its counts.
     if (setting.version() != 0) versions_[setting.name()] = setting.version();
   }
