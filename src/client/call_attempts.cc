@@ -16,8 +16,7 @@ constexpr absl::Duration kLastAttemptMin = absl::Milliseconds(100);
 
 absl::Status CallAttempts::Begin(grpc::ClientContext* context) {
   stage_ = Stage::kConnect;
-  STELE_TRY_ASSIGN(Connection picked, connections_.Pick(limit_));
-  connection_ = std::move(picked);
+  STELE_TRY_ASSIGN(connection_, connections_.Pick(limit_));
 
   stage_ = Stage::kLogin;
   const bool requires_leader = ShouldRequireLeader(kind_, connections_.endpoint_count(),

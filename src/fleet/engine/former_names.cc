@@ -51,9 +51,7 @@ absl::StatusOr<Json> ListAndAdopt(const DockerApi& api, const std::filesystem::p
     if (name != host) all->insert(all->end(), former->begin(), former->end());
   }
   if (!was_renamed) return all;
-  for (const Json& entry : *all) {
-    STELE_TRY(Adopt(api, entry, host));
-  }
+  for (const Json& entry : *all) STELE_TRY(Adopt(api, entry, host));
   return all;
 }
 

@@ -88,8 +88,7 @@ absl::Status InstanceFiles::Seed(const FileSet* set, const Assignment& assignmen
   STELE_TRY_ASSIGN(const FileTree tree, FileTree::Open(state_ / "data"));
   FileSet plain = set == nullptr ? FileSet() : *set;
   for (File& file : plain.files) {
-    STELE_TRY_ASSIGN(std::string content, ContentOf(file, assignment));
-    file.data = std::move(content);
+    STELE_TRY_ASSIGN(file.data, ContentOf(file, assignment));
   }
   return SeedVolume(tree, name, plain);
 }

@@ -98,9 +98,7 @@ class Seeder {
     const bool is_untouched = sent_.contains(file.path) ? IsAsSent(file.path) : !tree_.Has(path);
     const bool has_new_access = sent_.contains(key) && sent_[key] != AccessText(file) &&
                                 sent_[key] == AccessText(tree_.AccessOf(path));
-    if (is_untouched && (!is_same || has_new_access)) {
-      STELE_TRY(tree_.Write(path, file.data, file));
-    }
+    if (is_untouched && (!is_same || has_new_access)) STELE_TRY(tree_.Write(path, file.data, file));
     if (is_untouched || is_same) {
       sent_[file.path] = Sha256Hex(file.data);
       sent_[key] = AccessText(file);

@@ -31,8 +31,7 @@ absl::Status PeerFetch::FindPeers() {
   }
   std::ranges::shuffle(peers_, std::mt19937(std::random_device()()));
   peers_.resize(std::min(peers_.size(), kMaxPeers));
-  STELE_TRY_ASSIGN(Ticket ticket, WriteTicket(*access_.client, ImageTicketKey, ""));
-  ticket_ = std::move(ticket);
+  STELE_TRY_ASSIGN(ticket_, WriteTicket(*access_.client, ImageTicketKey, ""));
   return absl::OkStatus();
 }
 

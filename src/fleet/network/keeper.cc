@@ -192,8 +192,7 @@ absl::StatusOr<Applicant> Keeper::Describe(const View& view, bool thorough) {
       .former_subnet = plan_ ? plan_->subnet : Subnet::Parse(saved_subnet_),
       .is_registered = is_registered_};
   if (view.settings && view.settings->mode == Mode::kWireguard) {
-    STELE_TRY_ASSIGN(const std::string key, devices_.PublicKey());
-    applicant.claim.public_key = key;
+    STELE_TRY_ASSIGN(applicant.claim.public_key, devices_.PublicKey());
   }
   applicant.claim.probe = self_test_.name();
   applicant.vital = external_addresses_.Find(view, found, applicant.former_subnet, thorough);

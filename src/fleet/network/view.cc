@@ -87,8 +87,7 @@ absl::Status Replace(std::map<std::string, Record>& records, const Entry& entry,
   const std::string name = entry.key.substr(prefix.size());
   records.erase(name);
   if (!entry.value) return absl::OkStatus();
-  STELE_TRY_ASSIGN(Record record, decode(name, *entry.value));
-  records[name] = std::move(record);
+  STELE_TRY_ASSIGN(records[name], decode(name, *entry.value));
   return absl::OkStatus();
 }
 

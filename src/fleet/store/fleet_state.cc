@@ -91,8 +91,7 @@ absl::Status ApplyTransfer(FleetState& state, const Entry& entry) {
 absl::Status ApplyNetworkJob(FleetState& state, const std::string& name, const Entry& entry) {
   state.network_jobs.erase(name);
   if (!entry.value) return absl::OkStatus();
-  STELE_TRY_ASSIGN(NetworkJob job, DecodeNetworkJob(name, *entry.value));
-  state.network_jobs[name] = std::move(job);
+  STELE_TRY_ASSIGN(state.network_jobs[name], DecodeNetworkJob(name, *entry.value));
   return absl::OkStatus();
 }
 

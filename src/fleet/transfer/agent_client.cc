@@ -130,13 +130,11 @@ absl::Status AgentClient::Failure(httplib::Error error) const {
 
 absl::Status AgentClient::UseTls(const cli::GlobalFlags& flags) {
   STELE_TRY_ASSIGN(const client::Endpoint endpoint, client::ParseEndpoint(url_));
-  STELE_TRY_ASSIGN(const auto files,
-                   client::TlsFiles::Read({.ca_file = flags.cacert,
-                                           .certificate_file = "",
-                                           .key_file = "",
-                                           .skip_verify = flags.insecure_skip_tls_verify ||
-                                                          !certificate_id_.empty()}));
-  files_ = files;
+  STELE_TRY_ASSIGN(files_, client::TlsFiles::Read({.ca_file = flags.cacert,
+                                                   .certificate_file = "",
+                                                   .key_file = "",
+                                                   .skip_verify = flags.insecure_skip_tls_verify ||
+                                                                  !certificate_id_.empty()}));
   host_ = endpoint.Host();
   http_.enable_server_certificate_verification(false);
   SSL_CTX_set_verify(http_.ssl_context(), SSL_VERIFY_PEER, nullptr);

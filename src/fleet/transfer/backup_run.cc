@@ -134,8 +134,7 @@ class BackupRun {
 
   // restic can neither create a repository twice at once nor prune during a backup.
   absl::Status Lock() {
-    STELE_TRY_ASSIGN(auto lease, client::Session::Create(context_.client, {kBackupLockTtlSeconds}));
-    lock_ = std::move(lease);
+    STELE_TRY_ASSIGN(lock_, client::Session::Create(context_.client, {kBackupLockTtlSeconds}));
     for (;; absl::SleepFor(absl::Seconds(1))) {
       const auto taken = CommitTransaction(
           context_.client,

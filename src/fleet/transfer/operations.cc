@@ -188,9 +188,7 @@ class Operation {
 
   absl::Status SendPass(bool is_last) {
     if (is_last) Begin("copying the last changes", 0);
-    for (TreeSender& sender : senders_) {
-      STELE_TRY(sender.SendPass(is_last));
-    }
+    for (TreeSender& sender : senders_) STELE_TRY(sender.SendPass(is_last));
     return absl::OkStatus();
   }
 

@@ -55,9 +55,7 @@ absl::Status TreeSender::SendPass(bool is_last) {
   is_last_ = is_last;
   before_ = std::exchange(sent_, {});
   linked_.clear();
-  for (const auto& [name, source] : tops_) {
-    STELE_TRY(SendEntry(AT_FDCWD, source, name));
-  }
+  for (const auto& [name, source] : tops_) STELE_TRY(SendEntry(AT_FDCWD, source, name));
   return absl::OkStatus();
 }
 

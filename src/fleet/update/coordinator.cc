@@ -49,9 +49,7 @@ absl::StatusOr<StoreFacts> Coordinator::Observe(bool with_reboot_facts) {
   facts.holds_lock = group != nullptr && group->IsHeldBy(HolderId(host_));
   STELE_TRY_ASSIGN(const Entry drain, ReadEntry(client_, DrainKey(host_.name)));
   facts.drain = DrainOwner(drain);
-  if (with_reboot_facts) {
-    STELE_TRY(AddRebootFacts(lock, facts));
-  }
+  if (with_reboot_facts) STELE_TRY(AddRebootFacts(lock, facts));
   return facts;
 }
 
@@ -69,8 +67,7 @@ absl::Status Coordinator::AdvanceRollout() {
   Sightings hosts;
   for (const Turn& turn : stored->turns) {
     if (!turn.IsUnderWay()) continue;
-    STELE_TRY_ASSIGN(Sighting sighting, Sight(turn.host));
-    hosts[turn.host] = std::move(sighting);
+    STELE_TRY_ASSIGN(hosts[turn.host], Sight(turn.host));
   }
   const Rollout next = Advance(*stored, hosts, absl::Now());
   if (next == *stored) return absl::OkStatus();

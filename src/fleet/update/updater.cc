@@ -110,8 +110,7 @@ absl::StatusOr<Facts> Updater::Observe() {
   // The store comes first, so that a host whose RAUC fails still advances the rollout.
   absl::StatusOr<StoreFacts> store = coordinator_.Observe(NeedsRebootFacts(progress_));
   if (is_system_stale_) {
-    STELE_TRY_ASSIGN(RaucStatus status, rauc_.Status());
-    system_ = std::move(status);
+    STELE_TRY_ASSIGN(system_, rauc_.Status());
     is_system_stale_ = false;
   }
   STELE_TRY_ASSIGN(const std::string boot_id, ReadBootId());

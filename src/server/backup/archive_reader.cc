@@ -145,10 +145,8 @@ absl::Status ArchiveReader::ListChanges(const storage::ReadView& live,
   const std::int64_t newest = NewestAsked(request);
   Reader::View past;
   if (request.use_archive() && newest <= live.compact_revision() && has_older(live)) {
-    STELE_TRY_ASSIGN(Reader::View found,
-                     Find({{archive::Point::Kind::kRevision, std::max(newest, oldest + 1)},
-                           /*lists_changes=*/true}));
-    past = std::move(found);
+    STELE_TRY_ASSIGN(past, Find({{archive::Point::Kind::kRevision, std::max(newest, oldest + 1)},
+                                 /*lists_changes=*/true}));
     if (past->current_revision() < newest) {
       return ListGap(live, request, past->current_revision(), response);
     }
@@ -204,9 +202,7 @@ absl::Status ArchiveReader::Range(const storage::ReadView& live,
   Reader::View past;
   if (request.revision() > 0 && request.revision() < live.compact_revision() &&
       OldestArchived(live) > 0) {
-    STELE_TRY_ASSIGN(Reader::View found,
-                     Find({{archive::Point::Kind::kRevision, request.revision()}}));
-    past = std::move(found);
+    STELE_TRY_ASSIGN(past, Find({{archive::Point::Kind::kRevision, request.revision()}}));
   }
   std::string bytes;
   absl::Status status = (past == nullptr ? live : *past)

@@ -226,9 +226,7 @@ absl::Status AuthoritySync::RemoveStale(const pki::Registry& registry,
       stale.insert(name);
     }
   }
-  for (const std::string& name : stale) {
-    STELE_TRY(replica_.Remove(name));
-  }
+  for (const std::string& name : stale) STELE_TRY(replica_.Remove(name));
   return absl::OkStatus();
 }
 

@@ -147,8 +147,7 @@ absl::Status MemberPki::Renew(const std::string& stem, const stelepb::Authority&
     return absl::OkStatus();
   }
   const absl::StatusOr<std::string> key = pki::NewKey();
-  STELE_TRY_ASSIGN(const std::string request, key.ok() ? pki::MakeSigningRequest(*key) : key);
-  subject.signing_request = request;
+  STELE_TRY_ASSIGN(subject.signing_request, key.ok() ? pki::MakeSigningRequest(*key) : key);
   // Revoking root's ID must also shut out earlier copies of the directory.
   if (is_in_force) subject.id = facts->client.id;
   subject.generation = is_in_force ? facts->client.generation : revoked_.GenerationOf(subject.name);

@@ -45,8 +45,7 @@ std::string DataBeside(const std::string& data_dir) {
 
 absl::Status UsedDirectory::Lock() {
   locked_.reset();
-  STELE_TRY_ASSIGN(std::unique_ptr<DataDir> locked, DataDir::Open(&fs_, path_));
-  locked_ = std::move(locked);
+  STELE_TRY_ASSIGN(locked_, DataDir::Open(&fs_, path_));
   return absl::OkStatus();
 }
 

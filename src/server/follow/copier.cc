@@ -86,9 +86,7 @@ absl::Status StageCopy(const FollowMember& member, const storage::ReadView& old,
                        const SourceCopy& copy, const CopyHead& head) {
   ProposalWindow window(&member, kPiecesAtOnce);
   Stager stager(&window, member.replica.host->RandomId());
-  for (const stelepb::CopiedLease& lease : head.leases) {
-    STELE_TRY(stager.Add(lease));
-  }
+  for (const stelepb::CopiedLease& lease : head.leases) STELE_TRY(stager.Add(lease));
   SnapshotDifference difference(&old, &stager);
   std::uint64_t bytes = 0;
   const auto last = copy.ForEachChange([&](storage::Revision revision, mvccpb::Event* event) {

@@ -102,9 +102,7 @@ Follower::Follower(const Dependencies& deps)
 
 absl::Status Follower::Prepare() {
   if (member_.source->endpoints().empty()) return absl::OkStatus();
-  if (member_.Plan().phase() == stelepb::FollowPlan::ALONE) {
-    STELE_TRY(Begin());
-  }
+  if (member_.Plan().phase() == stelepb::FollowPlan::ALONE) STELE_TRY(Begin());
   const Reader::View view = member_.View();
   if (!view->follow().plan().awaits_users() || view->auth().enabled()) return access_.Prepare();
   return absl::UnavailableError("clients are served once the source's snapshot is downloaded");

@@ -108,9 +108,7 @@ class Mirror {
       return has.value_or(true) ? has.status() : storage::RevisionDoesNotFitError();
     }
     start_.reset();
-    if (revision != next_) {
-      STELE_TRY(ProposeRevision());
-    }
+    if (revision != next_) STELE_TRY(ProposeRevision());
     if (revision != next_) {
       return absl::DataLossError(
           fmt::format("the source's watch went from revision {} to {}", next_ - 1, revision));

@@ -40,8 +40,7 @@ absl::StatusOr<UsersVersion> ReadUsersVersion(const FollowMember& member, absl::
       true, static_cast<std::uint64_t>(SumOfMetric(page, "etcd_debugging_auth_revision"))};
   // Turning authentication off raises the revision, and turning it on does not.
   if (version.Matches(*member.View())) return version;
-  STELE_TRY_ASSIGN(const bool is_on, IsSourceAuthOn(member, timeout));
-  version.is_enabled = is_on;
+  STELE_TRY_ASSIGN(version.is_enabled, IsSourceAuthOn(member, timeout));
   return version;
 }
 

@@ -229,9 +229,7 @@ absl::Status Switchover::PrepareForce(const stelepb::FollowPlan& plan) {
     return Prefix("the source is running, and could not be frozen; correct this, or shut it down: ",
                   Obstacle(std::string(answer.message())));
   }
-  if (!answer.ok()) {
-    STELE_TRY(RequireLostForAll(plan));
-  }
+  if (!answer.ok()) STELE_TRY(RequireLostForAll(plan));
   if (answer.ok() && plan.phase() == stelepb::FollowPlan::DEMOTED) {
     return Obstacle("the cluster that has replaced this one is serving; shut it down first");
   }

@@ -198,9 +198,7 @@ absl::Status UsersCheck::Compare() {
       !version.is_enabled ||
       (version.revision != 0 &&
        (has_it(*member_.View()) || member_.AwaitView(has_it, absl::Milliseconds(300)).ok()));
-  if (!is_current) {
-    STELE_TRY(TakeChanges(*member_.View(), version));
-  }
+  if (!is_current) STELE_TRY(TakeChanges(*member_.View(), version));
   confirmed_revision_ = revision;
   return absl::OkStatus();
 }

@@ -71,9 +71,7 @@ PeerResolver::Result PeerResolver::Resolve(std::string_view address) {
     std::erase_if(state_->entries, [](const auto& each) { return !each.second.in_flight.valid(); });
   }
   Entry& cached = state_->entries[key];
-  if (!cached.in_flight.valid()) {
-    STELE_TRY(state_->StartLookup(key, &cached));
-  }
+  if (!cached.in_flight.valid()) STELE_TRY(state_->StartLookup(key, &cached));
   Entry entry = cached;
   lock.unlock();
 

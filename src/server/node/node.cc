@@ -96,9 +96,7 @@ absl::Status Node::Open() {
     if (status.ok()) status = CheckAddresses(options);
   }
   if (!status.ok()) return status;
-  STELE_TRY_ASSIGN(std::unique_ptr<DataDir> data_dir,
-                   DataDir::Open(&file_system_, options.data_dir));
-  data_dir_ = std::move(data_dir);
+  STELE_TRY_ASSIGN(data_dir_, DataDir::Open(&file_system_, options.data_dir));
   return makes_certificates ? security_.OpenTls() : absl::OkStatus();
 }
 
@@ -115,10 +113,8 @@ absl::Status Node::MakeFollower() {
   const auto source_id = [this] {
     return member_->replica().View()->follow().plan().source_cluster_id();
   };
-  STELE_TRY_ASSIGN(std::unique_ptr<Source> source,
-                   OpenGrpcSource({&common_.options, &file_system_, data_dir_->store(), source_id,
-                                   member_->replica().cluster_id()}));
-  source_ = std::move(source);
+  STELE_TRY_ASSIGN(source_, OpenGrpcSource({&common_.options, &file_system_, data_dir_->store(),
+                                            source_id, member_->replica().cluster_id()}));
   follower_ = AttachFollower(common_, member_.get(), source_.get());
   member_->maintenance().CompactThrough(&follower_->forwarder());
   return absl::OkStatus();

@@ -42,8 +42,7 @@ absl::Status SignForItself(const Options& options, const std::string& directory,
 // The layer of a policy, null if it can show no certificate and is for listening.
 absl::Status OpenLayer(TlsPolicy policy, TlsRole role, std::shared_ptr<TlsLayer>* layer) {
   if (role == TlsRole::kListener && policy.certificate.path.empty()) return absl::OkStatus();
-  STELE_TRY_ASSIGN(std::shared_ptr<TlsLayer> opened, TlsLayer::Open(std::move(policy), role));
-  *layer = std::move(opened);
+  STELE_TRY_ASSIGN(*layer, TlsLayer::Open(std::move(policy), role));
   return absl::OkStatus();
 }
 

@@ -80,10 +80,9 @@ class StartPhases {
     STELE_TRY(AwaitOwnName(options));
     options.initial_advertise_peer_urls =
         AsListed(options.initial_members, options.name, options.initial_advertise_peer_urls);
-    STELE_TRY_ASSIGN(Configuration enrolled,
+    STELE_TRY_ASSIGN(configuration_,
                      StartSecurely(options, {CheckAddresses, give_up_, NoHttpRoutes(),
                                              process_.host, process_.files}));
-    configuration_ = std::move(enrolled);
     return absl::OkStatus();
   }
 
@@ -93,8 +92,7 @@ class StartPhases {
     const bool searches = (options.replicas > 0 || options.manages_certificates) &&
                           !DataDir::HoldsOwnData(process_.files, options.data_dir);
     if (!searches) activity_ = "opening the data directory";
-    STELE_TRY_ASSIGN(const auto member, process_.make_member(std::move(configuration_), give_up_));
-    member_ = member;
+    STELE_TRY_ASSIGN(member_, process_.make_member(std::move(configuration_), give_up_));
     return member_->Recover(give_up_);
   }
 

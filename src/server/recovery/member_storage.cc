@@ -98,8 +98,7 @@ void MemberStorage::Close() {
 }
 
 absl::Status MemberStorage::OpenLog() {
-  STELE_TRY_ASSIGN(auto log, storage::LogStore::Open(&file_system_, data_dir_.wal(), LogOptions()));
-  log_ = std::move(log);
+  STELE_TRY_ASSIGN(log_, storage::LogStore::Open(&file_system_, data_dir_.wal(), LogOptions()));
   identity_ = {log_->identity().cluster_id, raft::NodeId{log_->identity().member_id}};
   return absl::OkStatus();
 }
@@ -109,8 +108,7 @@ absl::Status MemberStorage::Bootstrap() {
   identity_ = plan.identity;
   bootstrap_members_ = std::move(plan.members);
   STELE_TRY(boot_.Found(identity_, bootstrap_members_));
-  STELE_TRY_ASSIGN(auto log, wal_location_.Create(identity_, plan.conf_state));
-  log_ = std::move(log);
+  STELE_TRY_ASSIGN(log_, wal_location_.Create(identity_, plan.conf_state));
   return absl::OkStatus();
 }
 

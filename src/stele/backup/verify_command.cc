@@ -210,8 +210,7 @@ class VerifyCommand {
     if (arguments.size() > 1) return cli::Failure(cli::kExitBadArguments, "name at most one URL");
     StoredConfig stored;
     if (arguments.empty()) {
-      STELE_TRY_ASSIGN(StoredConfig read, ReadStoredConfig(caller));
-      stored = std::move(read);
+      STELE_TRY_ASSIGN(stored, ReadStoredConfig(caller));
     } else {
       stored.config.emplace().set_url(arguments[0]);
     }

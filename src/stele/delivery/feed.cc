@@ -46,9 +46,7 @@ void FeedOptions::AddServices(const std::string& of_domain, const std::set<std::
 }
 
 absl::Status FeedOptions::Check() const {
-  for (const std::string& each : prefix) {
-    STELE_TRY(history::RefuseOpenPrefix(each));
-  }
+  for (const std::string& each : prefix) STELE_TRY(history::RefuseOpenPrefix(each));
   if (rollout.empty()) return absl::OkStatus();
   if (prefix.empty() || is_once) {
     return cli::Failure(cli::kExitBadArguments, "--rollout needs --prefix, and excludes --once");
@@ -137,9 +135,8 @@ absl::StatusOr<Snapshot> Feed::Read() {
   if (!keys.ok()) return keys;
   Snapshot snapshot = *std::move(keys);
   if (!options_.rollout.empty()) {
-    STELE_TRY_ASSIGN(auto records, ReadPrefix(caller_, RolloutPrefix(options_.rollout),
-                                              snapshot.revision, &snapshot.cluster_id));
-    snapshot.rollout = std::move(records);
+    STELE_TRY_ASSIGN(snapshot.rollout, ReadPrefix(caller_, RolloutPrefix(options_.rollout),
+                                                  snapshot.revision, &snapshot.cluster_id));
   } else if (absl::Status filled = options_.RefuseEmpty(snapshot); !filled.ok()) {
     return filled;
   }

@@ -23,9 +23,7 @@ absl::Status RunDowngrade(const std::string& word, DowngradeRequest::DowngradeAc
     }
     request.set_version(arguments[0]);
   }
-  for (const Format format : {Format::kFields, Format::kTable}) {
-    STELE_TRY(session.Refuse(format));
-  }
+  for (const Format format : {Format::kFields, Format::kTable}) STELE_TRY(session.Refuse(format));
   STELE_TRY_ASSIGN(const auto client, session.client());
   const auto response = client->Downgrade(request, session.call_options());
   if (absl::IsUnimplemented(response.status())) {

@@ -101,9 +101,7 @@ absl::StatusOr<Outcome> CommitFor(cli::Session& session, const Transaction& tran
 }
 
 absl::StatusOr<bool> CommitChain(cli::Session& session, const std::vector<Transaction>& chain) {
-  if (chain.size() > 1) {
-    STELE_TRY(CheckMayWrite(session, KeysWrittenBy(chain)));
-  }
+  if (chain.size() > 1) STELE_TRY(CheckMayWrite(session, KeysWrittenBy(chain)));
   for (const Transaction& transaction : chain) {
     STELE_TRY_ASSIGN(const Outcome outcome, CommitFor(session, transaction));
     if (!outcome.succeeded) return false;
@@ -130,9 +128,7 @@ absl::StatusOr<JobChange> ChangeJob(
     STELE_TRY_ASSIGN(const Job after, change(before));
     if (absl::Status valid = Validate(after); !valid.ok()) return BadArguments(valid.message());
     if (mode == ChangeMode::kDryRun || before == after) return JobChange{before, after};
-    if (mode == ChangeMode::kAwaited) {
-      STELE_TRY(CheckMayWait(session, {key}));
-    }
+    if (mode == ChangeMode::kAwaited) STELE_TRY(CheckMayWait(session, {key}));
     STELE_TRY_ASSIGN(const Outcome outcome,
                      CommitFor(session, {{{key, Guard::Field::kModRevision, entry->mod_revision}},
                                          {{key, Encode(after)}}}));

@@ -320,9 +320,7 @@ class ApplyCommand {
       }
       changes_.push_back(std::move(change));
     }
-    if (!std::exchange(has_imported_, true)) {
-      STELE_TRY(Send(session, file, state));
-    }
+    if (!std::exchange(has_imported_, true)) STELE_TRY(Send(session, file, state));
     return Commit(session, reading);
   }
 
@@ -362,9 +360,7 @@ class ApplyCommand {
     // A role for some of the jobs must not leave half a release behind.
     const std::vector<Transaction> chain = AllAtOnce(state, *project.release);
     const Strings keys = ChangedJobKeys();
-    if (!keys.empty() && !deploy_.wait.detach) {
-      STELE_TRY(CheckMayWait(session, keys));
-    }
+    if (!keys.empty() && !deploy_.wait.detach) STELE_TRY(CheckMayWait(session, keys));
     const bool drives = runner_ && !deploy_.wait.detach && CheckMayWrite(session, keys).ok();
     if (runner_ && !chain.empty()) {
       installation_.warnings.push_back(
@@ -470,9 +466,7 @@ cli::Runner PrepareFleetDown(cli::FlagSet& flags) {
           absl::StrCat("project ", *name,
                        " has no jobs; `stele fleet ps -w json` shows each job's project"));
     }
-    if (!deploy->dry_run) {
-      STELE_TRY(DeleteProject(session, state, *name));
-    }
+    if (!deploy->dry_run) STELE_TRY(DeleteProject(session, state, *name));
     PrintStopped(jobs, deploy->dry_run);
     return deploy->dry_run ? absl::OkStatus() : Await(session, deploy->wait, StopJudges(jobs));
   };

@@ -283,9 +283,7 @@ absl::Status RunUse(const VolumeFlags& flags, cli::Session& session, const Fleet
   }
   const std::set names(arguments.begin(), arguments.end());
   Transaction transaction;
-  for (const std::string& name : names) {
-    STELE_TRY(AddUse(flags, state, name, transaction));
-  }
+  for (const std::string& name : names) STELE_TRY(AddUse(flags, state, name, transaction));
   const FleetState after = StateAfter(state, transaction);
   for (const std::string& name : names) {
     const std::string conflict = ConflictOver(after, after.volumes.at({name, flags.host}).volume);

@@ -122,9 +122,7 @@ class ApplyCommand {
     const bool waits = !checks_ && !review.is_dry_run && (waits_ || !awaited_.name.empty());
     AwaitedRollouts awaited = {awaited_.name, file.prefix, awaited_.timeout,
                                review.view.hides_values};
-    if (waits) {
-      STELE_TRY(waiter_.check_access(caller, awaited, {grant}));
-    }
+    if (waits) STELE_TRY(waiter_.check_access(caller, awaited, {grant}));
     absl::StatusOr<client::ChangePlan> plan = Plan(caller, source);
     if (!plan.ok()) return cli::WithGrantAdvice(SuggestBatches(plan.status()), {grant});
     review.view.secret_keys = PairedSecrets(file, *plan);

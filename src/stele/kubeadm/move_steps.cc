@@ -137,9 +137,7 @@ absl::StatusOr<Manifest> PlanSidePod(const NodeFiles& files, const std::string& 
 
 absl::Status StartStele(const NodeFiles& files, const std::string& image, bool is_dry_run) {
   // Data of an earlier attempt belongs to another cluster.
-  if (files.stage != Stage::kBeside && !is_dry_run && !image.empty()) {
-    STELE_TRY(RemoveStele(files));
-  }
+  if (files.stage != Stage::kBeside && !is_dry_run && !image.empty()) STELE_TRY(RemoveStele(files));
   const absl::StatusOr<Manifest> side = PlanSidePod(files, image);
   if (!side.ok() || is_dry_run) return side.status();
   STELE_TRY(WriteManifest(kSidePath, *side));

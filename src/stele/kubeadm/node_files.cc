@@ -70,8 +70,7 @@ absl::StatusOr<NodeFiles> ReadNodeFiles() {
                    ReadManifest(Exists(kRemovedEtcdPath) ? kRemovedEtcdPath : kEtcdPath));
   std::optional<Manifest> side;
   if (Exists(kSidePath) || Exists(kRemovedSidePath)) {
-    STELE_TRY_ASSIGN(Manifest read, ReadManifest(Exists(kSidePath) ? kSidePath : kRemovedSidePath));
-    side = std::move(read);
+    STELE_TRY_ASSIGN(side, ReadManifest(Exists(kSidePath) ? kSidePath : kRemovedSidePath));
   }
   absl::Status status;
   const auto on_node = [&](const char* flag) {

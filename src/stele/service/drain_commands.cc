@@ -151,8 +151,7 @@ class DrainRun {
   }
 
   absl::Status Read() {
-    STELE_TRY_ASSIGN(ServiceSurvey survey, SurveyServices(caller_, {domain_, target_.service}));
-    survey_ = std::move(survey);
+    STELE_TRY_ASSIGN(survey_, SurveyServices(caller_, {domain_, target_.service}));
     for (const InstanceStatus& each : InstancesOf(target_, survey_.keys, survey_.instances)
                                           .value_or(std::vector<InstanceStatus>())) {
       keys_.insert(each.key);

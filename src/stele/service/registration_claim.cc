@@ -25,9 +25,8 @@ absl::Status RegistrationClaim::Open(client::Client& client,
     state_ = ClaimState::kPending;
   }
   options.on_attempt = [this](const client::RegistrationAttempt& attempt) { OnAttempt(attempt); };
-  STELE_TRY_ASSIGN(auto registration,
+  STELE_TRY_ASSIGN(registration_,
                    client::ServiceRegistration::Create(client, instance, std::move(options)));
-  registration_ = std::move(registration);
   return absl::OkStatus();
 }
 

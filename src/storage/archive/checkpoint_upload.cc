@@ -41,9 +41,7 @@ absl::Status CheckpointUpload::ListFiles() {
 }
 
 absl::StatusOr<bool> CheckpointUpload::Step(const Archive& archive, Catalog* catalog) {
-  if (manifest_.files().empty()) {
-    STELE_TRY(ListFiles());
-  }
+  if (manifest_.files().empty()) STELE_TRY(ListFiles());
   const auto is_archived = [catalog](const std::string& chunk) {
     return catalog->chunks.contains(ChunkName(chunk));
   };

@@ -76,8 +76,7 @@ absl::StatusOr<Inventory> Inventory::Read(const Location& location) {
   STELE_TRY_ASSIGN(Lineage lineage, Lineage::Read(location));
   Inventory inventory{location, std::move(lineage), {}};
   for (const std::string& id : inventory.lineage.folders) {
-    STELE_TRY_ASSIGN(Catalog catalog, Archive(location, id).List());
-    inventory.catalogs[id] = std::move(catalog);
+    STELE_TRY_ASSIGN(inventory.catalogs[id], Archive(location, id).List());
   }
   SupersedeUnowned(&inventory);
   HidePruned(&inventory);

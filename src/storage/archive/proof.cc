@@ -137,9 +137,7 @@ class Prover {
     if (status.ok() && request_.disk != nullptr) status = Restore();
     if (!status.ok() && !absl::IsDataLoss(status)) return status;
     if (!status.ok() || request_.disk == nullptr) {
-      for (const std::string& name : needed_) {
-        STELE_TRY(Check(name));
-      }
+      for (const std::string& name : needed_) STELE_TRY(Check(name));
     }
     if (!status.ok() && result_.damaged.empty()) {
       // Every object is intact, so the failure has passed, or the checkpoint itself is wrong.

@@ -111,8 +111,7 @@ absl::Status Replay::Load(server::Disk* disk, const std::string& dir) {
   server::Disk::OpenedEngine engine = disk->OpenStore(dir, options_.engine);
   if (!engine.ok()) return engine.status();
   engine_ = *std::move(engine);
-  STELE_TRY_ASSIGN(auto store, storage::StateMachine::Open(engine_.get(), options_.store));
-  store_ = std::move(store);
+  STELE_TRY_ASSIGN(store_, storage::StateMachine::Open(engine_.get(), options_.store));
   if (position() != start_.at || View()->digest() != FromProto(manifest.digest())) {
     archive_.Doubt(NameOf(start_));
     return absl::DataLossError(NameOf(start_) + " does not hold the state that it names");
@@ -262,8 +261,7 @@ absl::Status Replay::Reopen(std::int64_t compact_revision) {
   const std::unique_ptr<storage::WriteBatch> batch = engine_->NewBatch();
   batch->Put(storage::Family::kMeta, storage::kStateKey, storage::EncodeStoredState(state));
   STELE_TRY(engine_->Write(batch.get()));
-  STELE_TRY_ASSIGN(auto store, storage::StateMachine::Open(engine_.get(), options_.store));
-  store_ = std::move(store);
+  STELE_TRY_ASSIGN(store_, storage::StateMachine::Open(engine_.get(), options_.store));
   return absl::OkStatus();
 }
 

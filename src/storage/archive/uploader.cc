@@ -87,12 +87,9 @@ absl::StatusOr<bool> Uploader::Work(bool hurries) {
   // The upload itself takes a part of the interval.
   const bool is_due = std::abs(source_.NowMs() - cut_ms_) >= config_.interval_ms() * 4 / 5;
   if (hurries || has_backlog_ || is_due || source_.BytesAfter(progress_.index()) >= kSegmentBytes) {
-    STELE_TRY_ASSIGN(const bool has_backlog, UploadLog());
-    has_backlog_ = has_backlog;
+    STELE_TRY_ASSIGN(has_backlog_, UploadLog());
     STELE_TRY(Record());
-    if (!has_backlog_) {
-      STELE_TRY(MarkQuiet(hurries));
-    }
+    if (!has_backlog_) STELE_TRY(MarkQuiet(hurries));
     if (hurries || needs_checkpoint_) return has_backlog_;
   }
   return Maintain();

@@ -46,8 +46,7 @@ class EtcdSnapshotSource final : public SnapshotContent {
     options.block_cache_bytes = std::size_t{8} << 20U;
     options.read_only_env = rocksdb::Env::Default();
     options.open_files_max = 24;  // it reads in order, and clients may have most other files
-    STELE_TRY_ASSIGN(std::unique_ptr<Engine> engine, OpenRocksEngine(dir_, options));
-    engine_ = std::move(engine);
+    STELE_TRY_ASSIGN(engine_, OpenRocksEngine(dir_, options));
     store_ = engine_->Snapshot();
     BeginExport();
     return absl::OkStatus();

@@ -264,9 +264,7 @@ absl::StatusOr<std::unique_ptr<storage::FileLock>> LockEtcdDir(storage::FileSyst
   auto locks = std::make_unique<EtcdLocks>();
   STELE_TRY(locks->Add(paths.database));
   STELE_TRY_ASSIGN(const auto files, storage::ListEtcdWalFiles(fs, paths.wal));
-  if (!files.empty()) {
-    STELE_TRY(locks->Add(paths.wal + "/" + files.back()));
-  }
+  if (!files.empty()) STELE_TRY(locks->Add(paths.wal + "/" + files.back()));
   return std::unique_ptr<storage::FileLock>(std::move(locks));
 }
 

@@ -75,9 +75,7 @@ absl::Status FinishImportSwitch(storage::FileSystem* fs, const std::string& memb
   if (fs->Exists(change.staged())) {
     STELE_TRY_ASSIGN(const stelepb::EtcdFingerprint record, ReadImportRecord(fs, change.staged()));
     const std::filesystem::path kept = record.kept_wal_dir();
-    if (!kept.empty()) {
-      STELE_TRY(MoveEtcdWalFiles(fs, kept.parent_path(), kept));
-    }
+    if (!kept.empty()) STELE_TRY(MoveEtcdWalFiles(fs, kept.parent_path(), kept));
   }
   return change.Finish();
 }

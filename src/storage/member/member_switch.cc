@@ -68,9 +68,7 @@ absl::Status MemberSwitch::Finish() const {
 }
 
 absl::Status MemberSwitch::MoveOldDataAside() const {
-  for (const char* name : kMemberDataNames) {
-    STELE_TRY(MoveAside(name));
-  }
+  for (const char* name : kMemberDataNames) STELE_TRY(MoveAside(name));
   // A crash during a write of the boot record leaves this file, which is never read.
   if (const std::string draft = member_ + "/boot.new"; fs_->Exists(draft)) {
     STELE_TRY(fs_->Remove(draft));

@@ -89,8 +89,7 @@ class NestedImportMove {
     if (!fs_->Exists(etcd_.database) || IsUnusedEtcdDatabase(fs_, etcd_.database)) {
       return absl::OkStatus();
     }
-    STELE_TRY_ASSIGN(auto lock, LockEtcdDir(fs_, etcd_));
-    etcd_lock_ = std::move(lock);
+    STELE_TRY_ASSIGN(etcd_lock_, LockEtcdDir(fs_, etcd_));
     if (then.ok() && !HasEtcdRunSince(fs_, etcd_, *then)) return absl::OkStatus();
     return absl::AlreadyExistsError(
         then.ok() ? "etcd has run on it since the import, so each side may have writes that the "

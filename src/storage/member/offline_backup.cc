@@ -153,9 +153,7 @@ absl::StatusOr<OfflineBackup> OpenOfflineBackup(storage::FileSystem* fs, const s
   }
   if (!log.ok()) return log.status();
   const std::string stores = work_dir + "/store";
-  if (!layout.stores.empty()) {
-    STELE_TRY(CopyTree(layout.stores, stores));
-  }
+  if (!layout.stores.empty()) STELE_TRY(CopyTree(layout.stores, stores));
   STELE_TRY_ASSIGN(const auto store, OpenAndReplay(fs, stores, log->get()));
   const storage::StateMachine& machine = store->state_machine();
   if (machine.applied_index().value == 0) {
