@@ -146,6 +146,7 @@ bool IsAddressOf(const Host& host, const std::string& address) {
 }
 
 void Occupy(HostLoad* load, const Assignment& assignment, int64_t sign) {
+  STELE_CHECK(sign == 1 || sign == -1);
   if (load == nullptr || assignment.finished) return;
   const Resources reserved = Reserved(assignment.container);
   load->used.memory_bytes += sign * reserved.memory_bytes;

@@ -1,5 +1,9 @@
 // The scheduler's working copy of the fleet: what each host holds, and whether it can take more.
-// It points into the FleetState that it was made from.
+// The rules that keep an instance from a host are in Mismatch and Obstacle, at the end of this
+// file.
+//
+// `Cluster` owns the hosts' loads and the list of instances, and points into the FleetState that it
+// was made from. A load counts the stored assignments and those that the plan has added so far.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,5 @@
-// Which hosts have the data of each slot, and the records that one plan adds to that.
+// Which hosts have the data of each slot. `DataMap` owns a copy of the volumes' records, and the
+// changes that one plan makes to them. A slot that has data must start only where that data is.
 #pragma once
 
 #include <cstdint>

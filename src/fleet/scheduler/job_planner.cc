@@ -10,6 +10,7 @@
 #include "src/fleet/model/traffic_ports.h"
 #include "src/fleet/scheduler/placer.h"
 #include "src/fleet/scheduler/slot.h"
+#include "src/raft/check.h"
 
 namespace stele::fleet {
 namespace {
@@ -185,6 +186,7 @@ class JobPlanner {
   bool IsHeldBack() const { return TargetOf(job_).number < job_.min_version; }
 
   void Fill(int64_t number, Slot& slot) {
+    STELE_CHECK(slot.live.empty());
     if (IsHeldBack()) {
       slot.RemoveGone(planning_, /*also_lost=*/true);
       return Note(planning_.plan.unplaced,
@@ -270,6 +272,7 @@ class JobPlanner {
   }
 
   void Replace(Slot& slot, Placed& placed) {
+    STELE_CHECK(slot.live.size() == 1 && slot.live.front() == &placed);
     const Assignment& old = *placed.assignment;
     if (placed.load == nullptr && !old.finished) return;  // its host may be about to return
     const bool is_forced =
@@ -321,6 +324,7 @@ class JobPlanner {
   // Writes what changes in an assignment without a new container.
   void Refresh(const Placed& placed, const Slot& slot) {
     const Assignment& assignment = *placed.assignment;
+    STELE_CHECK(!assignment.stop);
     const absl::Time ends_at = EndOfSlot(job_, assignment.slot);
     const bool finished = assignment.finished || placed.Is(InstanceStatus::State::kExited);
     const bool asks = placed.status != nullptr && !placed.status->image_volumes.empty();

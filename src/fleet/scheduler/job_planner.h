@@ -1,4 +1,5 @@
-// Plans one job: fills its slots, and replaces the instances that are outdated or must move.
+// Plans one job: fills its slots, and replaces the instances that are outdated or must move. One
+// plan starts at most one instance in each slot.
 #pragma once
 
 #include <vector>

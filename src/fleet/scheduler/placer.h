@@ -1,4 +1,5 @@
-// Decides where the instances of one job start. JobPlanner decides when.
+// Decides where the instances of one job start, and explains why none can. JobPlanner decides when.
+// It adds the rules about volumes to those of cluster.h, and changes no load.
 #pragma once
 
 #include <cstdint>

@@ -78,7 +78,7 @@ Action StartAction(Planning& planning, const JobData& data, const Demand& demand
   planning.data.Claim(data, slot, load.host->name);
   const JobVersion& target = TargetOf(job);
   STELE_CHECK(target.number >= job.min_version);
-  STELE_CHECK(load.host->dispute.empty());
+  STELE_CHECK(!Obstacle(load, demand));
   const UpdatePolicy& update = target.spec.update;
   const bool is_update = job.rollout == Job::Rollout::kInProgress && job.previous;
   // Nothing else shows that a new job without a port or a check works.

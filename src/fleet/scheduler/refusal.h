@@ -1,4 +1,5 @@
-// Why a host does not take an instance.
+// The reasons for which a host does not take an instance, and their texts. cluster.h and placer.h
+// have the rules that find them.
 #pragma once
 
 #include <optional>

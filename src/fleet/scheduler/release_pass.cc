@@ -4,6 +4,7 @@
 
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/records.h"
+#include "src/raft/check.h"
 
 namespace stele::fleet {
 
@@ -93,6 +94,7 @@ bool ReleasePass::Put(const ReleaseStep& step, const std::optional<Job>& job) {
   }
   writes_.Append(std::move(write));
   written_.insert(step.job);
+  STELE_CHECK(written_.size() <= kMaxReleaseWrites);
   return true;
 }
 

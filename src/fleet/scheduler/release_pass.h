@@ -1,4 +1,5 @@
-// What one call of AdvanceRelease knows about the jobs, and what it writes.
+// What one call of AdvanceRelease knows about the jobs. It owns the release's next record and the
+// writes of jobs that go with it. All must fit one transaction, and no job is written twice.
 #pragma once
 
 #include <functional>

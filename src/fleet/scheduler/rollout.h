@@ -1,4 +1,5 @@
-// The scheduler's changes to a job's record.
+// The scheduler's changes to a job's own record, such as the end or the halt of a rollout. A plan
+// that changes the record leaves the job's instances to the next plan.
 #pragma once
 
 #include <optional>

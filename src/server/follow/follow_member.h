@@ -1,5 +1,5 @@
-// What the threads of following do with their own member and with the source. The methods block,
-// for a bounded time.
+// What the threads of following do with their own member and with the source. It owns nothing. The
+// methods block for a bounded time, so the apply thread and the network threads must not call them.
 #pragma once
 
 #include <atomic>
@@ -40,7 +40,7 @@ struct FollowMember {
   BlockingReplica replica;
   SourceGate* source;
   ViewWaits* waits;
-  FollowStatus* board;
+  FollowStatus* board;  // where the threads post their measurements and errors
   std::function<bool()> is_leader;
   std::function<std::uint64_t()> free_bytes;  // 0 if the disk is short
   const std::atomic<bool>* is_stopping;

@@ -1,5 +1,5 @@
-// What the parts of following have measured on this member, for each other and for the report.
-// Any thread.
+// Owns what the parts of following have measured on this member, for each other and for `stele
+// follow status`. None of it is replicated or survives a restart. Any thread may use it.
 #pragma once
 
 #include <atomic>

@@ -1,5 +1,9 @@
-// The part of a member that follows another cluster. Its threads start only once the store has a
-// record of following.
+// The part of a member that follows another cluster, the *source*. It owns the other classes of
+// this folder, and the threads that run them, which start only once the store has a record of
+// following.
+//
+// What must survive a change of leader is in the replicated `FollowPlan`, and changes only through
+// FollowMember::Amend.
 #pragma once
 
 #include <atomic>

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "src/base/status_macros.h"
+#include "src/raft/check.h"
 #include "src/server/rpc/errors.h"
 
 namespace stele::server {
@@ -31,6 +32,7 @@ absl::Status ProposalWindow::Add(stelepb::FollowCommand change) {
       &command, [shared = shared_, wakeup = wakeup_, bytes](const storage::CommandResult& result) {
         {
           const std::lock_guard lock(shared->mutex);
+          STELE_CHECK(shared->commands > 0 && shared->bytes >= bytes);
           --shared->commands;
           shared->bytes -= bytes;
           shared->status.Update(result.status);

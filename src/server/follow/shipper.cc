@@ -6,6 +6,7 @@
 #include "absl/strings/match.h"
 #include "fmt/format.h"
 #include "src/base/status_macros.h"
+#include "src/raft/check.h"
 #include "src/server/follow/fence.h"
 #include "src/server/follow/mirror.h"
 #include "src/server/follow/switch_rules.h"
@@ -160,6 +161,7 @@ absl::Status Shipper::Send(const std::vector<RevisionTxn>& revisions) {
   }
   const std::int64_t first = shipped_ + 1;
   const std::vector<absl::StatusOr<std::string>> results = member_.CallAll(std::move(calls));
+  STELE_CHECK(results.size() == revisions.size());
   absl::Status status;
   for (std::size_t i = 0; i < results.size(); ++i) {
     const std::int64_t revision = first + static_cast<std::int64_t>(i);

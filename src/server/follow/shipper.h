@@ -1,5 +1,7 @@
 // After `promote --keep-source`, writes each revision to the former source, so that it can take
-// over again.
+// over again. It owns the position up to which etcd is current. Every write must get the same
+// revision there as here, and none is sent while a write of an earlier leader may still be on its
+// way.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,5 @@
-// Finds signs of clients that use the source directly, in its metrics. Any thread.
+// Finds signs of clients that use the source directly, which keep a promotion from beginning. It
+// owns the recent samples of the source's metrics. Any thread may use it.
 #pragma once
 
 #include <deque>

@@ -1,4 +1,5 @@
-// Every call to the source passes here, and is checked against source_rules.h. Any thread.
+// Every call to the source passes here, and is refused unless source_rules.h allows it in the
+// current phase. It owns the budget of snapshots. Any thread may use it.
 #pragma once
 
 #include <memory>

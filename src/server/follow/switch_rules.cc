@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "src/base/status_macros.h"
+#include "src/raft/check.h"
 #include "src/storage/tables/follow_rules.h"
 
 namespace stele::server {
@@ -145,7 +146,10 @@ SwitchStep NextStep(const FollowPlan& plan, const SwitchAttempt& attempt, absl::
 
 FollowPlan PlanAfter(SwitchStep step, FollowPlan plan, const SwitchAttempt& attempt,
                      absl::Duration now, std::uint64_t fence) {
+  STELE_CHECK(plan.has_request());
+  STELE_CHECK_IMPLIES(step == SwitchStep::kCommit && HoldsRequests(plan), attempt.level_revision);
   if (step == SwitchStep::kHold) {
+    STELE_CHECK(!HoldsRequests(plan));
     const bool promotes = plan.request().action() == FollowRequest::PROMOTE;
     plan.set_phase(promotes ? FollowPlan::FREEZING : FollowPlan::RETURNING);
     if (promotes) ReplaceFence(fence, &plan);
@@ -157,6 +161,7 @@ FollowPlan PlanAfter(SwitchStep step, FollowPlan plan, const SwitchAttempt& atte
   if (step == SwitchStep::kCommit) {
     Commit(attempt, fence, &plan);
   } else {
+    STELE_CHECK(step == SwitchStep::kRefuse);
     const char* const otherwise =
         attempt.held_since ? "the switch did not finish within 2 s"
                            : "nothing was switched, because the leader has changed; try again";
@@ -183,6 +188,7 @@ KeptVerdict JudgeKeptSource(const KeptSigns& signs, bool was_away) {
 }
 
 void FallBack(KeptVerdict verdict, FollowPlan* plan) {
+  STELE_CHECK(verdict == KeptVerdict::kFollow || verdict == KeptVerdict::kStop);
   plan->set_phase(FollowPlan::FOLLOWING);
   plan->set_has_fallen_back(true);
   plan->clear_keeps_source();

@@ -1,4 +1,7 @@
-// Carries out the plan's request on the leader, by the steps of switch_rules.h.
+// Carries out `stele follow promote`, `back` and `finish` on the leader, by the steps of
+// switch_rules.h. It owns the progress of one attempt, which a new leader begins again. The checks
+// that can refuse a request are in the Prepare methods. They run before clients' requests are held,
+// so they may take long.
 #pragma once
 
 #include <cstdint>

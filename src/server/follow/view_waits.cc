@@ -2,11 +2,13 @@
 
 #include <utility>
 
+#include "src/raft/check.h"
 #include "src/server/rpc/errors.h"
 
 namespace stele::server {
 
 void ViewWaits::Await(Condition condition, absl::Duration deadline, Reader::Done done) {
+  STELE_CHECK(done);  // Check takes a wait without one for finished
   std::unique_lock lock(mutex_);
   const bool is_stopped = is_stopped_;
   if (!is_stopped && !condition(*reader_.Serializable())) {

@@ -1,4 +1,5 @@
-// Requests that wait until this member has applied something. Any thread.
+// Owns the requests that wait until this member has applied something. Each gets exactly one
+// result, and no callback runs under the lock. Any thread may use it.
 #pragma once
 
 #include <functional>

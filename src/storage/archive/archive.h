@@ -1,4 +1,6 @@
-// Reads and writes the objects of one cluster's archive.
+// Reads and writes the objects of one cluster's archive. An archive consists of *checkpoints*,
+// which are copies of the store cut into *chunks*, and of *segments*, which are consecutive entries
+// of the log.
 #pragma once
 
 #include <cstdint>

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/base/status_macros.h"
+#include "src/raft/check.h"
 #include "src/storage/archive/archive_chain.h"
 #include "src/storage/archive/audit.h"
 #include "src/storage/archive/retention.h"
@@ -119,6 +120,7 @@ void ArchiveMaintenance::KeepChunks() {
 // After a failure, checkpoints go first. The order of the removals stays, so that a checkpoint
 // under a hold keeps its chunks.
 absl::Status ArchiveMaintenance::RemoveNext(const Archive& archive) {
+  STELE_CHECK(!removals_.empty());
   const absl::Status removed = archive.Remove(removals_.front());
   if (removed.ok()) {
     removals_.pop_front();

@@ -1,4 +1,6 @@
-// The care of an archive beside its log and checkpoints: secrets, damage and expiry.
+// The uploader's work beside the log and the checkpoints: it uploads secrets, notes damage, and
+// removes what retention.h has found expired. It owns the queue of removals, whose order must stay
+// as it is, so that no checkpoint outlives its chunks.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,5 @@
-// Notices objects that something other than Stele has removed from an archive.
+// Notices objects that something other than Stele has removed from an archive. It only lists names.
+// proof.h reads the objects.
 #pragma once
 
 #include <string>

@@ -1,4 +1,5 @@
-// What an archive holds, as far as the names of its objects tell. Pure.
+// What an archive holds, as far as the names of its objects tell. These are pure functions, which
+// also make and parse those names. A catalog does not show that an object can be read.
 #pragma once
 
 #include <compare>

@@ -1,4 +1,6 @@
-// Uploads the files of a checkpoint a chunk at a time, so that the log can go in between.
+// Uploads the files of a checkpoint a chunk at a time, so that the log can go in between. It owns
+// the local copy of those files. The manifest goes last, so a listed checkpoint has had all its
+// chunks.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// All archives at a URL, and the choice among them.
+// All archives at a URL with their catalogs, and the choice of the one that a restore takes.
 #pragma once
 
 #include <cstdint>

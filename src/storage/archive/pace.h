@@ -1,5 +1,6 @@
 // How often the backup asks its storage, and how long a claim waits (docs/internals/archive.md).
-// Providers charge for each request, so an owner with nothing to upload rests. Pure.
+// Providers charge for each request, so an owner with nothing to upload asks less often: it
+// *rests*.
 #pragma once
 
 #include <cstdint>

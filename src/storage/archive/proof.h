@@ -1,5 +1,5 @@
-// Tests an archive by restoring its newest state, and by reading a part of the older objects of
-// the archive and its ancestors.
+// The periodic test of an archive, which the code calls a *proof*. It restores the newest state,
+// and reads a part of the older objects of the archive and its ancestors.
 #pragma once
 
 #include <cstdint>

@@ -199,6 +199,7 @@ absl::StatusOr<bool> Replay::Apply(const SegmentContent& content, const Point& p
     if (count == 0) return true;
     const std::uint64_t before = store_->applied_index().value;
     STELE_TRY(ApplyBatch(rest.first(count), content.closed_ms));
+    STELE_CHECK(store_->applied_index().value > before);
     rest = rest.subspan(store_->applied_index().value - before);
   }
   if (content.digest) {
@@ -242,6 +243,7 @@ absl::Status Replay::ApplyBatch(std::span<const raft::Entry> entries, std::int64
 }
 
 absl::StatusOr<std::shared_ptr<const storage::ReadView>> Replay::UncompactedView() {
+  STELE_CHECK(!options_.removes_compacted);
   const std::int64_t compact_revision = View()->compact_revision();
   const std::int64_t oldest =
       std::max(start_.compact_revision, View()->follow().copy().history_from());

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/raft/check.h"
 
 namespace stele::archive {
 namespace {
@@ -21,6 +22,7 @@ absl::StatusOr<SegmentContent> SegmentReader::Read(std::uint64_t index) {
   }
   Fetch fetch = std::move(fetches_.front());
   fetches_.pop_front();
+  STELE_CHECK(fetch.segment.first_index <= index && index <= fetch.segment.last.index);
   absl::StatusOr<SegmentContent> content = fetch.content.get();
   if (!absl::IsDataLoss(content.status())) return content;
   for (const Segment& other : catalog_.SegmentsWith(index)) {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "src/raft/check.h"
+
 namespace stele::archive {
 namespace {
 
@@ -52,6 +54,7 @@ absl::StatusOr<std::optional<ProofResult>> Suspects::Step(const Archive& archive
                                                           std::int64_t elapsed_ms) {
   const auto next =
       std::ranges::find_if(notes_, [](const auto& each) { return each.second.HasWork(); });
+  STELE_CHECK(next != notes_.end());
   Note& note = next->second;
   if (note.state == State::kSettled) {
     note.state = State::kIrremovable;

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/base/status_macros.h"
+#include "src/raft/check.h"
 #include "src/storage/archive/former_archive.h"
 #include "src/storage/archive/retention.h"
 #include "src/storage/archive/time_search.h"
@@ -96,6 +97,7 @@ absl::StatusOr<bool> Uploader::Work(bool hurries) {
 }
 
 absl::StatusOr<bool> Uploader::Maintain() {
+  STELE_CHECK(archive_);
   if (proof_) {
     suspects_.NoteProof(proof_->began_ms);
     return AndMore(TakeProof(*std::exchange(proof_, std::nullopt)));
@@ -224,6 +226,7 @@ absl::Status Uploader::BeginArchive(Origin::Cause cause) {
 
 // Returns whether entries are left.
 absl::StatusOr<bool> Uploader::UploadLog() {
+  STELE_CHECK(archive_ && !needs_checkpoint_);
   const std::int64_t cut_ms = source_.NowMs();
   STELE_TRY_ASSIGN(const UploadSource::State state, source_.Confirm());
   NoteClock(state);
@@ -255,6 +258,7 @@ absl::StatusOr<bool> Uploader::UploadLog() {
     if (was_resting) return true;  // so that Guard looks for claims first
     absl::StatusOr<bool> has_moved = AdoptSegments();
     if (!has_moved.ok() || *has_moved) return has_moved;
+    STELE_CHECK(!entries->empty() && entries->front().id.index.value == first);
     Segment segment{{.index = entries->back().id.index.value}, first};
     SegmentContent content{*std::move(entries), source_.NowMs(), std::nullopt};
     if (reaches_end) {
@@ -279,6 +283,7 @@ absl::StatusOr<bool> Uploader::UploadLog() {
 absl::Status Uploader::UploadWithoutQuorum(const Position& applied) {
   for (std::uint64_t first = progress_.index() + 1; first <= applied.index;) {
     STELE_TRY_ASSIGN(auto entries, source_.Entries(first, applied.index, 2 * kSegmentBytes));
+    STELE_CHECK(!entries.empty() && entries.front().id.index.value == first);
     const std::uint64_t last = entries.back().id.index.value;
     if (last == applied.index && std::ranges::all_of(entries, IsIdle)) break;
     STELE_TRY_ASSIGN(const bool is_ours, ownership_.IsUncontested());
@@ -421,6 +426,7 @@ absl::Status Uploader::BeginCheckpoint() {
 }
 
 absl::Status Uploader::ContinueCheckpoint() {
+  STELE_CHECK(archive_ && upload_ != nullptr);
   // A new leader may remove the chunks of a checkpoint that it does not know.
   STELE_TRY(source_.Confirm().status());
   const absl::StatusOr<bool> is_complete = upload_->Step(*archive_, &catalog_);
@@ -518,6 +524,7 @@ absl::Status Uploader::TakeProof(const ProofResult& result) {
 }
 
 absl::Status Uploader::PlanRemovals() {
+  STELE_CHECK(upload_ == nullptr);  // its chunks are in no manifest yet, so they would expire
   // What stays must include a checkpoint that was read back.
   const std::uint64_t proven =
       progress_.proof().error().empty() ? progress_.proof().checkpoint_index() : 0;

@@ -50,7 +50,6 @@ class BackupReader {
   absl::Status TakePadding(std::string_view* bytes);
   absl::Status CheckPrefix() const;
   absl::Status ParseHead();
-  void BeginFile();
   // Moves bytes into `gathered_` until it has `size` of them, and returns whether it has.
   bool Gather(std::string_view* bytes, std::size_t size);
 
