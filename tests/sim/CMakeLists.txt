@@ -26,6 +26,7 @@ stele_library(stele_sim_world
     nemesis.cc
     nemesis_strikes.cc
     planted_bug.cc
+    raft_tier.cc
     schedule.cc
     seed_runs.cc
     shrink.cc
@@ -38,9 +39,10 @@ stele_library(stele_sim_world
     world.cc
   LIBS stele_sim_file_system stele_lease stele_raft_describe absl::any_invocable absl::strings
        absl::str_format Threads::Threads)
+stele_library(stele_sim_driver SOURCES driver.cc LIBS stele_sim_world CLI11::CLI11)
 add_executable(stele_sim stele_sim.cc)
-stele_optimize(1 COLD stele_sim)
-target_link_libraries(stele_sim PRIVATE stele_sim_world CLI11::CLI11)
+stele_optimize(1 COLD stele_sim_driver stele_sim)
+target_link_libraries(stele_sim PRIVATE stele_sim_driver)
 stele_test(stele_sim_test OPTIMIZED
   SOURCES conf_ledger_test.cc follower_loop_test.cc world_test.cc
   LIBS stele_sim_world

@@ -17,8 +17,8 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "tests/sim/raft_tier.h"
 #include "tests/sim/schedule.h"
-#include "tests/sim/world.h"
 
 namespace stele::sim {
 namespace {

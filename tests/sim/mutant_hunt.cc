@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "tests/sim/planted_bug.h"
+#include "tests/sim/raft_tier.h"
 #include "tests/sim/seed_runs.h"
 #include "tests/sim/swarm.h"
-#include "tests/sim/world.h"
 
 namespace stele::sim {
 namespace {

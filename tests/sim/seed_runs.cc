@@ -40,7 +40,7 @@ class Runner {
   bool TakeSeed(std::uint64_t* seed) {
     const std::lock_guard lock(mutex_);
     if (totals_.failed > 0 && !range_.keep_going) return false;
-    const bool enough = taken_ >= range_.count && totals_.simulated >= range_.simulated_min;
+    const bool enough = taken_ >= range_.count && (!range_.is_enough || range_.is_enough(totals_));
     if (enough) return false;
     *seed = range_.first + taken_++;
     return true;
@@ -55,11 +55,11 @@ class Runner {
   }
 
   void RunOne(const RunOptions& options) {
-    const RunResult result = RunSeed(options);
+    const RunResult result = range_.run(options);
     std::string why = result.violation;
     const bool repeats = range_.repeat_every > 0 && options.seed % range_.repeat_every == 0;
     if (repeats && why.empty()) {
-      const RunResult again = RunSeed(options);
+      const RunResult again = range_.run(options);
       if (again.hash != result.hash || again.events != result.events) why = "NOT REPEATABLE";
     }
     const std::lock_guard lock(mutex_);
@@ -90,6 +90,10 @@ void Totals::Add(const RunResult& result) {
   simulated += result.simulated;
   events += result.events;
   for (std::size_t i = 0; i < counts.size(); ++i) counts[i] += result.counts[i];
+  workload_counts.resize(result.workload_counts.size());
+  for (std::size_t i = 0; i < workload_counts.size(); ++i) {
+    workload_counts[i] += result.workload_counts[i];
+  }
 }
 
 Totals RunSeeds(const SeedRange& range, const OnFailed& failed) {

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "tests/sim/world.h"
 
@@ -15,6 +16,7 @@ struct Totals {
   Micros simulated = 0;
   std::uint64_t events = 0;
   MarkCounts counts{};
+  std::vector<std::uint64_t> workload_counts;
   double processor_seconds = 0;  // over all threads
   double wall_seconds = 0;
   std::uint64_t failed = 0;
@@ -25,10 +27,12 @@ struct Totals {
 };
 
 struct SeedRange {
+  RunFunction run;
   RunOptions options;  // but for the seed
   std::uint64_t first = 1;
-  std::uint64_t count = 0;         // at least so many, in order ...
-  Micros simulated_min = 0;        // ... and then until this is reached
+  std::uint64_t count = 0;  // at least so many, in order ...
+  // ... and then until this holds, if it is set.
+  std::function<bool(const Totals&)> is_enough;
   std::uint64_t repeat_every = 0;  // every so many seeds is run twice; 0: none
   int threads = 1;
   bool keep_going = false;

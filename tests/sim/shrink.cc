@@ -12,13 +12,13 @@ using Faults = std::vector<Fault>;
 
 class Shrinker {
  public:
-  Shrinker(RunOptions options, std::chrono::seconds budget)
-      : best_(std::move(options)), deadline_(std::chrono::steady_clock::now() + budget) {
+  Shrinker(const RunFunction& run, RunOptions options, std::chrono::seconds budget)
+      : run_(run), best_(std::move(options)), deadline_(std::chrono::steady_clock::now() + budget) {
     best_.tells = false;
   }
 
   Shrunk Run() {
-    const RunResult first = RunSeed(best_);
+    const RunResult first = run_(best_);
     RunOptions written = best_;
     written.swarm = first.swarm;
     written.faults = first.faults;
@@ -37,7 +37,7 @@ class Shrinker {
   // Keeps a candidate that still fails.
   bool Fails(const RunOptions& candidate) {
     ++runs_;
-    RunResult result = RunSeed(candidate);
+    RunResult result = run_(candidate);
     if (result.violation.empty()) return false;
     best_ = candidate;
     violation_ = std::move(result.violation);
@@ -96,6 +96,7 @@ class Shrinker {
     if (candidate.faulty_time < best_.faulty_time) Fails(candidate);
   }
 
+  const RunFunction& run_;
   RunOptions best_;
   const std::chrono::steady_clock::time_point deadline_;
   std::string violation_;
@@ -105,8 +106,8 @@ class Shrinker {
 
 }  // namespace
 
-Shrunk Shrink(const RunOptions& options, std::chrono::seconds budget) {
-  return Shrinker(options, budget).Run();
+Shrunk Shrink(const RunFunction& run, const RunOptions& options, std::chrono::seconds budget) {
+  return Shrinker(run, options, budget).Run();
 }
 
 }  // namespace stele::sim

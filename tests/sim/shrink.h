@@ -19,6 +19,6 @@ struct Shrunk {
 
 // REQUIRES: the run of `options` fails. Takes about `budget` at most. When the schedule alone does
 // not show the violation, which a tie in time may cause, the options come back unchanged.
-Shrunk Shrink(const RunOptions& options, std::chrono::seconds budget);
+Shrunk Shrink(const RunFunction& run, const RunOptions& options, std::chrono::seconds budget);
 
 }  // namespace stele::sim

@@ -8,15 +8,6 @@
 #include "src/raft/check.h"
 #include "src/raft/conf_change.h"
 #include "tests/raft/describe.h"
-#include "tests/sim/apply_room.h"
-#include "tests/sim/client_load.h"
-#include "tests/sim/cluster_history.h"
-#include "tests/sim/cluster_pace.h"
-#include "tests/sim/member.h"
-#include "tests/sim/nemesis.h"
-#include "tests/sim/sim_network.h"
-#include "tests/sim/snapshot_courier.h"
-#include "tests/sim/swarm.h"
 
 namespace stele::sim {
 namespace {
@@ -25,67 +16,27 @@ constexpr Micros kRestWithin = 30 * kSecond;
 constexpr Micros kClientsGoOn = 3 * kSecond;
 constexpr Micros kLookEvery = 250 * kMillisecond;
 
-class World {
- public:
-  explicit World(const RunOptions& options);
+// A broken invariant inside the code under test ends the run, not the simulator.
+[[noreturn]] void ThrowFailedCheck(const char* report) { throw Violation(report); }
 
-  void RunFaulty();
-  void RunCalm();
-  RunResult Result(std::string violation) const;
+}  // namespace
 
- private:
-  // Null while there is no machine of this id.
-  Member* Find(raft::NodeId id) {
-    return id.value > members_.size() ? nullptr : members_[id.value - 1].get();
-  }
-  std::vector<Member*> LiveMembers() const;
-  Member* AnyOfConf(RandomStream* random);
-  Member* AddMachine(raft::NodeId id);
-  Member::Surroundings SurroundingsOfMembers();
-  Nemesis::Victims VictimsOfNemesis();
-  void Deliver(raft::Message message) {
-    const raft::NodeId to = message.to;
-    DeliverAt(to, std::move(message));
-  }
-  void DeliverAt(raft::NodeId at, raft::Message message);
-  void OnUnreachable(raft::NodeId from, raft::NodeId to);
-  void RunUntil(Micros time);
-  std::string WhyNotAtRest() const;
-  std::string WhyNotAtRest(const Member& member, const server::RaftFacts& first) const;
-
-  const RunOptions options_;
-  const Swarm swarm_;
-  EventQueue queue_;
-  Journal journal_;
-  ClusterHistory history_;
-  raft::NodeId last_leader_;
-  SimNetwork network_;
-  SnapshotCourier courier_;
-  ClientLoad clients_;
-  std::vector<std::unique_ptr<Member>> members_;  // by id - 1; null: no machine yet
-  Nemesis nemesis_;
-  ClusterPace pace_;
-};
-
-World::World(const RunOptions& options)
-    : options_(options),
-      swarm_(options.swarm ? *options.swarm : DrawSwarm(options.seed, options.members)),
-      journal_(options.tells),
+World::World(RunOptions options, const MakeWorkload& make_workload)
+    : options_(std::move(options)),
+      swarm_(options_.swarm ? *options_.swarm : DrawSwarm(options_.seed, options_.members)),
+      journal_(options_.tells),
       history_(swarm_.members, &journal_,
-               [this](const raft::Entry& entry) { clients_.OnCommitted(entry); }),
+               [this](const raft::Entry& entry) { workload_->OnCommitted(entry); }),
       network_(
-          options.seed, static_cast<int>(kMachinesMax), &swarm_, &queue_, &journal_,
+          options_.seed, static_cast<int>(kMachinesMax), &swarm_, &queue_, &journal_,
           {.deliver = [this](raft::Message message) { Deliver(std::move(message)); },
            .unreachable = [this](raft::NodeId from, raft::NodeId to) { OnUnreachable(from, to); },
            .misdeliver = [this](raft::NodeId at,
                                 raft::Message message) { DeliverAt(at, std::move(message)); }}),
-      courier_(options.seed, &queue_, &network_, &journal_,
+      courier_(options_.seed, &queue_, &network_, &journal_,
                [this](raft::NodeId id) { return Find(id); }),
-      clients_(options.seed, &swarm_, &queue_, &journal_, &history_,
-               [this](RandomStream* random) { return AnyOfConf(random); }),
-      nemesis_(options.seed, &swarm_, &queue_, &journal_, VictimsOfNemesis()),
-      pace_(&swarm_, {&queue_, &network_, &history_, &clients_, &journal_,
-                      [this] { return LiveMembers(); }}) {
+      nemesis_(options_.seed, &swarm_, &queue_, &journal_, VictimsOfNemesis()) {
+  workload_ = make_workload(this);
   members_.resize(kMachinesMax);
   for (int i = 1; i <= swarm_.members; ++i) {
     const raft::NodeId id{static_cast<std::uint64_t>(i)};
@@ -99,15 +50,6 @@ std::vector<Member*> World::LiveMembers() const {
     if (member != nullptr && !member->is_retired()) live.push_back(member.get());
   }
   return live;
-}
-
-// Clients know the members of the newest config.
-Member* World::AnyOfConf(RandomStream* random) {
-  const raft::ConfState& conf = history_.confs().committed();
-  const std::uint64_t count = conf.voters.size() + conf.learners.size();
-  const std::uint64_t chosen = random->Below(count);
-  return Find(chosen < conf.voters.size() ? conf.voters[chosen]
-                                          : conf.learners[chosen - conf.voters.size()]);
 }
 
 Member* World::AddMachine(raft::NodeId id) {
@@ -143,7 +85,7 @@ Member::Surroundings World::SurroundingsOfMembers() {
   around.send_snapshot = [this](raft::NodeId from, raft::NodeId to) { courier_.Send(from, to); };
   around.died = [this](raft::NodeId member) {
     courier_.OnDeath(member);
-    clients_.OnDeath(member);
+    workload_->OnDeath(member);
   };
   around.leads = [this](raft::NodeId member) {
     const raft::NodeId former = std::exchange(last_leader_, member);
@@ -154,10 +96,7 @@ Member::Surroundings World::SurroundingsOfMembers() {
     nemesis_.OnLeader(Find(member));
   };
   around.installs = [this](raft::NodeId member, Micros at) { nemesis_.OnInstall(member, at); };
-  around.make_application = [this](Member* member) {
-    return std::make_unique<ApplyRoom>(member->id(), &swarm_, &history_, &journal_,
-                                       options_.bug.model);
-  };
+  around.make_application = [this](Member* member) { return workload_->MakeApplication(member); };
   return around;
 }
 
@@ -188,8 +127,7 @@ void World::RunUntil(Micros time) {
 void World::RunFaulty() {
   if (options_.faults) nemesis_.Replay(*options_.faults);
   for (Member* member : LiveMembers()) member->Boot();
-  clients_.Start();
-  pace_.Start();
+  workload_->Start();
   if (!options_.faults) nemesis_.Start();
   RunUntil(options_.faulty_time);
 }
@@ -197,20 +135,21 @@ void World::RunFaulty() {
 void World::RunCalm() {
   journal_.Tell(queue_.now(), 0, "all faults end");
   nemesis_.Stop();
-  pace_.Stop();
+  workload_->EndFaults();
   network_.Calm();
   courier_.Calm();
   for (Member* member : LiveMembers()) member->Calm();
-  const std::uint64_t acked_before = clients_.acked();
+  const std::uint64_t acked_before = workload_->acked_writes();
   const Micros deadline = queue_.now() + kRestWithin;
   RunUntil(queue_.now() + kClientsGoOn);
-  while (clients_.acked() == acked_before && queue_.now() < deadline) {
+  while (workload_->acked_writes() == acked_before && queue_.now() < deadline) {
     // By themselves the clients of some seeds may let the whole time pass without a write.
-    clients_.WriteOnce();
+    workload_->WriteOnce();
     RunUntil(queue_.now() + kLookEvery);
   }
-  if (clients_.acked() == acked_before) throw Violation("no write succeeds after all is well");
-  clients_.Stop();
+  if (workload_->acked_writes() == acked_before)
+    throw Violation("no write succeeds after all is well");
+  workload_->StopClients();
   std::string why = WhyNotAtRest();
   while (!why.empty() && queue_.now() < deadline) {
     if (!history_.confs().committed().auto_leave) nemesis_.LeaveJoint();
@@ -218,13 +157,13 @@ void World::RunCalm() {
     why = WhyNotAtRest();
   }
   if (!why.empty()) throw Violation("not at rest 30 s after all is well: " + why);
-  clients_.CheckAtEnd();
+  workload_->CheckAtEnd();
 }
 
 // Only those of the newest config are asked; a member that was removed may not have heard of it.
 std::string World::WhyNotAtRest() const {
-  if (clients_.pending() > 0) {
-    return absl::StrCat(clients_.pending(), " requests are pending");
+  if (workload_->pending_requests() > 0) {
+    return absl::StrCat(workload_->pending_requests(), " requests are pending");
   }
   const raft::ConfState& conf = history_.confs().committed();
   if (raft::IsJoint(conf)) return "the config is still joint";
@@ -237,7 +176,7 @@ std::string World::WhyNotAtRest() const {
     if (!why.empty()) return why;
   }
   if (!raft::IsVoter(conf, raft::NodeId{first->leader})) return "the leader is no voter";
-  return "";
+  return workload_->WhyNotAtRest();
 }
 
 std::string World::WhyNotAtRest(const Member& member, const server::RaftFacts& first) const {
@@ -275,22 +214,16 @@ RunResult World::Result(std::string violation) const {
   return result;
 }
 
-// A broken invariant inside the code under test ends the run, not the simulator.
-[[noreturn]] void ThrowFailedCheck(const char* report) { throw Violation(report); }
-
-}  // namespace
-
-RunResult RunSeed(const RunOptions& options) {
+RunResult World::Run() {
   check_failure_observer = ThrowFailedCheck;
-  World world(options);
   std::string violation;
   try {
-    world.RunFaulty();
-    world.RunCalm();
+    RunFaulty();
+    RunCalm();
   } catch (const Violation& seen) {
     violation = seen.what();
   }
-  return world.Result(std::move(violation));
+  return Result(std::move(violation));
 }
 
 }  // namespace stele::sim

@@ -1,8 +1,6 @@
 // The simulator itself: a run is a function of the seed, a schedule repeats it, a failing one is
 // made smaller, and the seeds and schedules that once found a bug are judged again.
 
-#include "tests/sim/world.h"
-
 #include <chrono>
 #include <cstdint>
 #include <filesystem>
@@ -14,6 +12,7 @@
 
 #include "gtest/gtest.h"
 #include "tests/paths.h"
+#include "tests/sim/raft_tier.h"
 #include "tests/sim/schedule.h"
 #include "tests/sim/shrink.h"
 
@@ -143,7 +142,7 @@ TEST(ShrinkTest, LeavesWhatMatters) {
     violation = RunSeed(options).violation;
   }
   ASSERT_NE(violation, "");
-  const Shrunk shrunk = Shrink(options, std::chrono::seconds(20));
+  const Shrunk shrunk = Shrink(RunSeed, options, std::chrono::seconds(20));
   ASSERT_TRUE(shrunk.options.faults.has_value());
   EXPECT_LT(shrunk.options.faults->size(), std::max<std::size_t>(shrunk.faults_before, 2));
   EXPECT_NE(RunSeed(shrunk.options).violation, "");

@@ -70,7 +70,7 @@ SweptRun RunFullScript(const std::vector<Fault>& more, bool tells) {
   const FullRunResult result = RunFullSeed(options);
   const auto count = [&](Mark mark) { return result.counts[static_cast<std::size_t>(mark)]; };
   const auto full = [&](FullMark mark) {
-    return result.full_counts[static_cast<std::size_t>(mark)];
+    return result.workload_counts[static_cast<std::size_t>(mark)];
   };
   return {.violation = result.violation,
           .disk_operations = result.disk_operations,

@@ -8,134 +8,87 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/str_cat.h"
-#include "src/raft/check.h"
 #include "src/storage/tables/quota_record.h"
 #include "tests/history/history_checks.h"
-#include "tests/raft/describe.h"
-#include "tests/sim/cluster_history.h"
 #include "tests/sim/full/client_port.h"
 #include "tests/sim/full/daemon_rooms.h"
 #include "tests/sim/full/kv_clients.h"
 #include "tests/sim/full/lease_clients.h"
 #include "tests/sim/full/watch_clients.h"
 #include "tests/sim/full/witness.h"
-#include "tests/sim/member.h"
-#include "tests/sim/nemesis.h"
-#include "tests/sim/sim_network.h"
-#include "tests/sim/snapshot_courier.h"
 
 namespace stele::sim {
 namespace {
 
-constexpr Micros kRestWithin = 30 * kSecond;
-constexpr Micros kClientsGoOn = 2 * kSecond;
-constexpr Micros kLookEvery = 250 * kMillisecond;
+constexpr Micros kDeliveryTime = 250 * kMillisecond;
 constexpr Micros kExpirySlack = 12 * kSecond;
 
-class FullWorld {
+class FullWorkload final : public Workload {
  public:
-  explicit FullWorld(const FullRunOptions& options);
+  // `options` outlives the workload.
+  FullWorkload(World* world, const FullRunOptions* options);
 
-  void RunFaulty();
-  void RunCalm();
-  void Judge();
-  FullRunResult Result(std::string violation);
+  std::unique_ptr<Application> MakeApplication(Member* member) override {
+    return std::make_unique<DaemonRooms>(member, SurroundingsOfRooms());
+  }
+  void OnCommitted(const raft::Entry& entry) override;
+  void Start() override;
+  void EndFaults() override { port_.calm = true; }
+  void StopClients() override;
+  std::string WhyNotAtRest() override;
+  void CheckAtEnd() override;
+  std::uint64_t acked_writes() const override { return kv_.acked_writes(); }
+  std::size_t pending_requests() const override { return kv_.pending() + leases_.pending(); }
+
+  void AddTo(FullRunResult* result) const;
 
  private:
-  Member* Find(raft::NodeId id) { return members_[id.value - 1].get(); }
-  Member::Surroundings SurroundingsOfMembers();
-  Nemesis::Victims VictimsOfNemesis();
+  Member* Find(raft::NodeId id) { return world_.Find(id); }
   DaemonRooms::Surroundings SurroundingsOfRooms();
-  void Deliver(raft::Message message);
-  void OnUnreachable(raft::NodeId from, raft::NodeId to);
   void AskLease(raft::NodeId from, raft::NodeId to, std::int64_t lease, bool renew,
                 server::LeaseClock::Done done);
   void ChangeQuotas();
-  void RunUntil(Micros time);
-  std::string WhyNotAtRest();
-  std::string WhyRoomsNotAtRest();
   void CountOutcomes();
 
-  const FullRunOptions options_;
-  const Swarm swarm_;
+  World& world_;
+  const FullRunOptions& options_;
+  const Swarm& swarm_ = *world_.swarm();
+  EventQueue& queue_ = *world_.queue();
+  Journal& journal_ = *world_.journal();
+  SimNetwork& network_ = *world_.network();
   const FullSwarm full_swarm_;
-  EventQueue queue_;
-  Journal journal_;
   FullCounts counts_;
-  ClusterHistory history_;
   Witness witness_;
   RandomStream questions_;
-  SimNetwork network_;
-  SnapshotCourier courier_;
   ClientPort port_;
   KvClients kv_;
   LeaseClients leases_;
   WatchClients watches_;
-  std::vector<std::unique_ptr<Member>> members_;
-  std::unique_ptr<Nemesis> nemesis_;
   Micros calm_since_ = 0;
+  std::uint64_t packed_txns_ = 0;
 };
 
-FullWorld::FullWorld(const FullRunOptions& options)
-    : options_(options),
-      swarm_(options.swarm ? *options.swarm : DrawQuickSwarm(options.seed, options.members)),
-      full_swarm_(options.full_swarm ? *options.full_swarm : DrawFullSwarm(options.seed)),
-      journal_(options.tells),
-      history_(options.members, &journal_, [](const raft::Entry& /*entry*/) {}),
+FullWorkload::FullWorkload(World* world, const FullRunOptions* options)
+    : world_(*world),
+      options_(*options),
+      full_swarm_(options_.full_swarm ? *options_.full_swarm : DrawFullSwarm(options_.seed)),
       witness_(&queue_, &counts_),
-      questions_(options.seed, "lease questions"),
-      network_(
-          options.seed, options.members, &swarm_, &queue_, &journal_,
-          {.deliver = [this](raft::Message message) { Deliver(std::move(message)); },
-           .unreachable = [this](raft::NodeId from, raft::NodeId to) { OnUnreachable(from, to); }}),
-      courier_(options.seed, &queue_, &network_, &journal_,
-               [this](raft::NodeId id) { return Find(id); }),
-      port_(options.members, &full_swarm_, &queue_, &counts_,
+      questions_(options_.seed, "lease questions"),
+      port_(swarm_.members, &full_swarm_, &queue_, &counts_,
             [this](raft::NodeId id) { return Find(id); }),
-      kv_(options.seed, &port_),
-      leases_(options.seed, &port_, &kv_),
-      watches_(options.seed, &port_) {
-  for (int i = 1; i <= options_.members; ++i) {
-    members_.push_back(std::make_unique<Member>(raft::NodeId{static_cast<std::uint64_t>(i)},
-                                                SurroundingsOfMembers()));
-  }
-  nemesis_ =
-      std::make_unique<Nemesis>(options_.seed, &swarm_, &queue_, &journal_, VictimsOfNemesis());
+      kv_(options_.seed, &port_),
+      leases_(options_.seed, &port_, &kv_),
+      watches_(options_.seed, &port_) {}
+
+void FullWorkload::OnCommitted(const raft::Entry& entry) {
+  if (entry.type != raft::EntryType::kNormal) return;
+  stelepb::Command command;
+  const std::string_view data = entry.data.view();
+  command.ParseFromArray(data.data(), static_cast<int>(data.size()));
+  if (command.has_packed_txn()) ++packed_txns_;
 }
 
-Nemesis::Victims FullWorld::VictimsOfNemesis() {
-  return {.network = &network_,
-          .history = &history_,
-          .members =
-              [this] {
-                std::vector<Member*> all;
-                for (const auto& member : members_) all.push_back(member.get());
-                return all;
-              },
-          .find = [this](raft::NodeId id) { return Find(id); },
-          .add = [](raft::NodeId /*id*/) -> Member* { return nullptr; }};
-}
-
-Member::Surroundings FullWorld::SurroundingsOfMembers() {
-  Member::Surroundings around;
-  around.swarm = &swarm_;
-  around.queue = &queue_;
-  around.history = &history_;
-  around.journal = &journal_;
-  around.seed = options_.seed;
-  around.members = options_.members;
-  around.send = [this](raft::Message message, Micros at) { network_.Send(std::move(message), at); };
-  around.send_snapshot = [this](raft::NodeId from, raft::NodeId to) { courier_.Send(from, to); };
-  around.died = [this](raft::NodeId member) { courier_.OnDeath(member); };
-  around.leads = [this](raft::NodeId member) { nemesis_->OnLeader(Find(member)); };
-  around.installs = [this](raft::NodeId member, Micros at) { nemesis_->OnInstall(member, at); };
-  around.make_application = [this](Member* member) {
-    return std::make_unique<DaemonRooms>(member, SurroundingsOfRooms());
-  };
-  return around;
-}
-
-DaemonRooms::Surroundings FullWorld::SurroundingsOfRooms() {
+DaemonRooms::Surroundings FullWorkload::SurroundingsOfRooms() {
   DaemonRooms::Surroundings around;
   around.swarm = &swarm_;
   around.full_swarm = &full_swarm_;
@@ -162,8 +115,8 @@ DaemonRooms::Surroundings FullWorld::SurroundingsOfRooms() {
 }
 
 // A call between members: it or its answer gets lost where messages do.
-void FullWorld::AskLease(raft::NodeId from, raft::NodeId to, std::int64_t lease, bool renew,
-                         server::LeaseClock::Done done) {
+void FullWorkload::AskLease(raft::NodeId from, raft::NodeId to, std::int64_t lease, bool renew,
+                            server::LeaseClock::Done done) {
   struct Question {
     server::LeaseClock::Done done;
     bool answered = false;
@@ -197,26 +150,7 @@ void FullWorld::AskLease(raft::NodeId from, raft::NodeId to, std::int64_t lease,
   });
 }
 
-void FullWorld::Deliver(raft::Message message) {
-  journal_.Mix(static_cast<std::uint64_t>(queue_.now()));
-  journal_.Mix(message.from.value << 40U ^ message.to.value << 32U ^ message.body.index());
-  journal_.Mix(message.term.value);
-  Member* target = Find(message.to);
-  if (!target->is_up()) return OnUnreachable(message.from, message.to);
-  if (journal_.tells()) {
-    journal_.Tell(queue_.now(), message.to.value, "take " + raft::Describe(message));
-  }
-  std::vector<raft::Message> messages;
-  messages.push_back(std::move(message));
-  target->Post(server::PeerInput{std::move(messages)});
-}
-
-void FullWorld::OnUnreachable(raft::NodeId from, raft::NodeId to) {
-  Member* sender = Find(from);
-  if (sender->is_up()) sender->Post(server::UnreachableInput{to});
-}
-
-void FullWorld::ChangeQuotas() {
+void FullWorkload::ChangeQuotas() {
   if (port_.calm) return;
   stelepb::QuotaLimits limits;
   limits.set_warn_only(true);
@@ -230,75 +164,27 @@ void FullWorld::ChangeQuotas() {
   queue_.After(kSecond, [this] { ChangeQuotas(); });
 }
 
-void FullWorld::RunUntil(Micros time) {
-  while (queue_.RunNext(time)) {
-  }
-}
-
-void FullWorld::RunFaulty() {
-  if (options_.faults) nemesis_->Replay(*options_.faults);
-  for (const auto& member : members_) member->Boot();
+void FullWorkload::Start() {
   kv_.Start();
   leases_.Start();
   watches_.Start();
   if (options_.has_quotas) ChangeQuotas();
-  if (!options_.faults) nemesis_->Start();
-  RunUntil(options_.faulty_time);
 }
 
-void FullWorld::RunCalm() {
-  journal_.Tell(queue_.now(), 0, "all faults end");
-  nemesis_->Stop();
-  network_.Calm();
-  courier_.Calm();
-  port_.calm = true;
-  for (const auto& member : members_) member->Calm();
-  const std::uint64_t acked_before = kv_.acked_writes();
-  const Micros deadline = queue_.now() + kRestWithin;
-  RunUntil(queue_.now() + kClientsGoOn);
-  while (kv_.acked_writes() == acked_before && queue_.now() < deadline) {
-    RunUntil(queue_.now() + kLookEvery);
-  }
-  if (kv_.acked_writes() == acked_before) throw Violation("no write succeeds after all is well");
+void FullWorkload::StopClients() {
   kv_.Stop();
   leases_.Stop();
   watches_.Calm();
   calm_since_ = queue_.now();
-  std::string why = WhyNotAtRest();
-  while (!why.empty() && queue_.now() < deadline) {
-    RunUntil(queue_.now() + kLookEvery);
-    why = WhyNotAtRest();
-  }
-  if (!why.empty()) throw Violation("not at rest 30 s after all is well: " + why);
-  RunUntil(queue_.now() + kLookEvery);  // for what is on its way to clients
 }
 
-std::string FullWorld::WhyNotAtRest() {
-  if (const std::size_t pending = kv_.pending() + leases_.pending(); pending > 0) {
-    return absl::StrCat(pending, " requests are pending");
-  }
+std::string FullWorkload::WhyNotAtRest() {
   if (!watches_.all_connected()) return "a watcher finds nobody";
-  const server::RaftFacts& first = members_.front()->facts();
-  if (first.leader == 0) return "member 1 knows no leader";
-  for (const auto& member : members_) {
-    const std::string name = absl::StrCat("member ", member->id().value);
-    const server::RaftFacts& facts = member->facts();
-    if (facts.leader != first.leader || facts.term != first.term) return name + " disagrees";
-    if (member->waiting_proposals() > 0) return name + " owes an answer";
-    if (member->applied().index != history_.last_committed()) {
-      return absl::StrCat(name, " has applied ", member->applied().index.value, " of ",
-                          history_.last_committed().value);
-    }
-  }
-  return WhyRoomsNotAtRest();
-}
-
-std::string FullWorld::WhyRoomsNotAtRest() {
   if (witness_.living_leases() > 0) {
     return absl::StrCat(witness_.living_leases(), " leases live that nobody renews");
   }
-  for (const auto& member : members_) {
-    DaemonRooms* rooms = ClientPort::RoomsOf(member.get());
+  for (Member* member : world_.LiveMembers()) {
+    DaemonRooms* rooms = ClientPort::RoomsOf(member);
     const std::string name = absl::StrCat("member ", member->id().value);
     if (rooms->watch_counters().pending_events != 0) return name + " has events to hand out";
     if (rooms->watch_counters().slow_watchers != 0) return name + " has watchers that lag";
@@ -307,12 +193,15 @@ std::string FullWorld::WhyRoomsNotAtRest() {
   return "";
 }
 
-void FullWorld::Judge() {
-  const std::uint64_t first = ClientPort::RoomsOf(members_.front().get())->StateHash();
+void FullWorkload::CheckAtEnd() {
+  // For what is on its way to clients.
+  for (const Micros until = queue_.now() + kDeliveryTime; queue_.RunNext(until);) {
+  }
+  const std::uint64_t first = ClientPort::RoomsOf(world_.LiveMembers().front())->StateHash();
   journal_.Mix(first);
-  for (const auto& member : members_) {
-    witness_.OnState(member->id(), *ClientPort::RoomsOf(member.get())->View());
-    if (ClientPort::RoomsOf(member.get())->StateHash() != first) {
+  for (Member* member : world_.LiveMembers()) {
+    witness_.OnState(member->id(), *ClientPort::RoomsOf(member)->View());
+    if (ClientPort::RoomsOf(member)->StateHash() != first) {
       throw Violation(absl::StrCat("members-differ: the stores of member 1 and member ",
                                    member->id().value, " differ at rest"));
     }
@@ -323,7 +212,7 @@ void FullWorld::Judge() {
   history.end = queue_.now();
   history.calm_since = calm_since_;
   history.expiry_slack = kExpirySlack;
-  for (std::size_t i = 0; i < members_.size(); ++i) {
+  for (std::size_t i = 0; i < static_cast<std::size_t>(swarm_.members); ++i) {
     const double drift = static_cast<double>(swarm_.drift_ppm[i]) * 1e-6;
     history.clock_drift = std::max(history.clock_drift, drift);
   }
@@ -333,7 +222,7 @@ void FullWorld::Judge() {
 }
 
 // What only shows afterwards.
-void FullWorld::CountOutcomes() {
+void FullWorkload::CountOutcomes() {
   absl::flat_hash_set<std::string_view> values;
   for (const history::RevisionRecord& record : port_.noted.revisions) {
     for (const history::Change& change : record.changes) values.insert(change.value);
@@ -358,44 +247,32 @@ void FullWorld::CountOutcomes() {
   }
 }
 
-FullRunResult FullWorld::Result(std::string violation) {
-  FullRunResult result;
-  result.violation = std::move(violation);
-  result.swarm = Describe(swarm_) + "\n  " + Describe(full_swarm_);
-  result.counts = journal_.counts();
-  result.full_counts = counts_.counts();
-  result.hash = journal_.hash();
-  for (const std::uint64_t count : result.counts) result.hash = MixBits(result.hash ^ count) + 1;
-  for (const std::uint64_t count : result.full_counts) {
-    result.hash = MixBits(result.hash ^ count) + 1;
-  }
-  result.events = queue_.executed();
-  result.judged = port_.noted.operations.size();
-  result.quota_scans = witness_.quota_scans();
-  result.simulated = queue_.now();
-  for (const auto& member : members_) {
-    result.disk_operations.push_back(member->disk()->files()->operation_count());
-  }
-  return result;
+void FullWorkload::AddTo(FullRunResult* result) const {
+  result->workload = Describe(full_swarm_);
+  result->workload_counts.assign(counts_.counts().begin(), counts_.counts().end());
+  for (const std::uint64_t count : counts_.counts())
+    result->hash = MixBits(result->hash ^ count) + 1;
+  result->judged = port_.noted.operations.size();
+  result->quota_scans = witness_.quota_scans();
+  result->packed_txns = packed_txns_;
 }
-
-// A broken invariant inside the code under test ends the run, not the simulator.
-[[noreturn]] void ThrowFailedCheck(const char* report) { throw Violation(report); }
 
 }  // namespace
 
 FullRunResult RunFullSeed(const FullRunOptions& options) {
-  check_failure_observer = ThrowFailedCheck;
-  FullWorld world(options);
-  std::string violation;
-  try {
-    world.RunFaulty();
-    world.RunCalm();
-    world.Judge();
-  } catch (const Violation& seen) {
-    violation = seen.what();
+  RunOptions shared = options;
+  if (!shared.swarm) {
+    shared.swarm = DrawQuickSwarm(options.seed, options.members == 0 ? 3 : options.members);
   }
-  return world.Result(std::move(violation));
+  const FullWorkload* workload = nullptr;
+  World world(std::move(shared), [&](World* host) {
+    auto made = std::make_unique<FullWorkload>(host, &options);
+    workload = made.get();
+    return made;
+  });
+  FullRunResult result{world.Run()};
+  workload->AddTo(&result);
+  return result;
 }
 
 }  // namespace stele::sim

@@ -5,43 +5,28 @@
 
 #include <cstdint>
 #include <optional>
-#include <string>
-#include <vector>
 
-#include "tests/sim/fault.h"
 #include "tests/sim/full/full_marks.h"
 #include "tests/sim/full/full_swarm.h"
-#include "tests/sim/journal.h"
-#include "tests/sim/swarm.h"
+#include "tests/sim/world.h"
 
 namespace stele::sim {
 
-struct FullRunOptions {
-  std::uint64_t seed = 1;
-  int members = 3;
-  Micros faulty_time = 60 * kSecond;
-  bool tells = false;       // every event as a line on stdout
-  bool has_quotas = false;  // quotas that only warn come and go
-  // Instead of what the seed would draw.
-  std::optional<Swarm> swarm;
-  std::optional<FullSwarm> full_swarm;
-  std::optional<std::vector<Fault>> faults;
+struct FullRunOptions : RunOptions {
+  bool has_quotas = false;                   // quotas that only warn come and go
+  std::optional<FullSwarm> full_swarm = {};  // instead of what the seed would draw
 };
 
-struct FullRunResult {
-  std::string violation;  // empty: none
-  std::string swarm;      // what the seed drew
-  MarkCounts counts{};
-  FullMarkCounts full_counts{};
-  std::uint64_t hash = 0;  // equal for equal runs
-  std::uint64_t events = 0;
+// Its `workload_counts` are those of FullMark.
+struct FullRunResult : RunResult {
   std::uint64_t judged = 0;       // operations
   std::uint64_t quota_scans = 0;  // of recovered or received stores that had a quota
-  Micros simulated = 0;
-  // How many operations each member's disk saw, by member - 1.
-  std::vector<std::uint64_t> disk_operations;
+  std::uint64_t packed_txns = 0;  // committed entries that were compressed
 };
 
+// A cluster has three members unless the options say otherwise.
 FullRunResult RunFullSeed(const FullRunOptions& options);
+// The same as a RunFunction.
+inline RunResult RunFullTier(const RunOptions& options) { return RunFullSeed({options}); }
 
 }  // namespace stele::sim

@@ -55,7 +55,7 @@ Hunt HuntMutant(const FullMutant& mutant) {
     FullRunOptions options;
     options.seed = ++hunt.seeds;
     options.faulty_time = kFaultyTime;
-    Swarm swarm = DrawQuickSwarm(options.seed, options.members);
+    Swarm swarm = DrawQuickSwarm(options.seed, /*members=*/3);
     if (swarm.harshness == 0) continue;  // a mild world is for what must work in it
     FullSwarm full_swarm = DrawFullSwarm(options.seed);
     Aim(mutant, &swarm, &full_swarm);
