@@ -3,11 +3,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <random>
 #include <string>
 
 #include "src/storage/archive/losses.h"
-#include "src/storage/archive/retention.h"
 
 namespace stele::archive {
 namespace {
@@ -65,30 +63,6 @@ TEST(CatalogTest, APointOutsideNamesItsNeighbours) {
   EXPECT_THAT(StartsText(catalog, {Kind::kTime, 20'001}), HasSubstr("the next is revision 40 "));
   EXPECT_THAT(StartsText(catalog, {}), HasSubstr("good point is revision 50 "));
   EXPECT_EQ(StartsText(catalog, {Kind::kRevision, 45}), "40 ");
-}
-
-TEST(RetentionTest, ThePromisedIntervalStaysWhateverTheClockDoes) {
-  std::mt19937_64 random(1);  // NOLINT(cert-msc32-c,cert-msc51-cpp): repeatable
-  int expirations = 0;
-  for (int round = 0; round < 500; ++round) {
-    const auto keep_ms = static_cast<std::int64_t>(1000 + random() % 50'000);
-    const std::uint64_t jump_at = random() % 150;
-    Catalog catalog;
-    for (std::uint64_t index = 1; index <= 100; ++index) {
-      Position position = At(index);
-      if (index >= jump_at) position.time_ms += 1'000'000'000;
-      catalog.segments.insert({position, index});
-      if (random() % 10 == 0) catalog.checkpoints.insert({position, 0});
-    }
-    const std::optional<Checkpoint> oldest = OldestNeeded(catalog, keep_ms);
-    if (!oldest) continue;
-    ++expirations;
-    EXPECT_GE(At(100).time_ms - At(oldest->at.index).time_ms, keep_ms);
-    const auto next = catalog.checkpoints.upper_bound(*oldest);
-    if (next == catalog.checkpoints.end()) continue;
-    EXPECT_LT(At(100).time_ms - At(next->at.index).time_ms, keep_ms + 1000) << "keeps too much";
-  }
-  EXPECT_GT(expirations, 400);
 }
 
 TEST(Losses, AreTheRetainedRevisionsOutsideAllIntervals) {

@@ -22,6 +22,7 @@ namespace stele::fleet {
 inline constexpr int64_t kStartAttempts = 2;  // on one host, before the next is tried
 inline constexpr size_t kHostsToTry = 3;
 
+// The instances of one job on one host, without those that have finished.
 struct JobPresence {
   int64_t all = 0;
   int64_t staying = 0;  // neither stopping nor being replaced
@@ -33,7 +34,7 @@ struct HostLoad {
   Resources used = {};
   std::map<std::string, int64_t> ports = {};  // how many instances hold each fixed port
   absl::flat_hash_map<std::string, JobPresence> jobs = {};
-  int64_t staying = 0;
+  int64_t staying = 0;    // the sum of JobPresence::staying, so not all instances
   int64_t addresses = 0;  // in use
 
   JobPresence Of(const std::string& job) const;

@@ -23,7 +23,8 @@ struct Timing {
   // may then be missing for the same reason, so their instances stay.
   bool settled = true;
   bool may_rebalance = false;
-  // For the hosts in Plan::missing_hosts. A host that is not listed has just gone.
+  // For the hosts in Plan::missing_hosts. A host that is not listed has just gone. One that is
+  // missing for kForgetAfter (plan.cc) loses its assignments.
   std::map<std::string, absl::Duration> missing_for = {};
   // The records up to this revision may be from a backup, as the hosts have had no time to say so.
   int64_t doubted_revision = 0;

@@ -16,6 +16,7 @@ struct Planning {
   const Timing& timing;
   Cluster cluster;
   DataMap data;
+  // JudgeMissingHosts in plan.cc decides when a missing host is lost, and when it is forgotten.
   std::set<std::string> lost_hosts = {};       // their instances may start elsewhere
   std::set<std::string> forgotten_hosts = {};  // their assignments are deleted in any case
   Plan plan = {};

@@ -17,9 +17,9 @@ struct Refusal {
     kSecretKey,
     kLacksJob,  // the job
     kRunsJob,   // the job
-    kCrowded,
+    kCrowded,   // it has more instances of this job than `max_per_host`
     kEngineDown,
-    kHostLimit,  // the limit
+    kHostLimit,  // the job's `max_per_host`
     kPortInUse,  // the port
     kMemory,
     kCpu,

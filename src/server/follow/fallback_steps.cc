@@ -5,16 +5,18 @@
 namespace stele::server {
 namespace {
 
-// The absence after which clients may have returned to etcd. It is longer than an election, and
-// shorter than an operator needs to move clients.
-constexpr absl::Duration kAwayAfter = absl::Seconds(5);
+// Clients may have returned to etcd after these times without a read of the cluster, and without a
+// response of etcd. Each is longer than an election, and shorter than an operator needs to move
+// them.
+constexpr absl::Duration kInDoubtAfter = absl::Seconds(5);
+constexpr absl::Duration kCutOffAfter = absl::Seconds(5);
 
 FallbackStep StepAfter(Absence absence, const ClusterWasRead& read, absl::Duration now) {
-  if (!read.is_etcd_silent) absence.cut_off_at = now + kAwayAfter;
+  if (!read.is_etcd_silent) absence.cut_off_at = now + kCutOffAfter;
   if (!read.keeps_etcd_current) {
     absence.in_doubt_since.reset();
     absence.away_revision = -1;
-  } else if (now - absence.served_at > kAwayAfter) {
+  } else if (now - absence.served_at > kInDoubtAfter) {
     absence.in_doubt_since = now;
     absence.question = 0;
     absence.away_revision = read.revision;
@@ -58,7 +60,7 @@ bool Absence::WasAway(std::int64_t put_revision) const {
 }
 
 bool Absence::IsInDoubt(absl::Duration now) const {
-  return in_doubt_since || now - served_at > kAwayAfter;
+  return in_doubt_since || now - served_at > kInDoubtAfter;
 }
 
 FallbackStep NextFallbackStep(const Absence& absence, const FallbackEvent& event,

@@ -7,8 +7,9 @@
 //   present    The member serves, and a revision of etcd's own is that of a forgotten client.
 //   away       The cluster was down or cut off from etcd, and has had no put since. The member
 //              serves, and the leader keeps checking whether clients have returned to etcd.
-//   in doubt   The member has had no linearizable read for a while, so the cluster may have been
-//              down. It holds requests until it has checked etcd, and is then away.
+//   in doubt   The member has had no linearizable read for kInDoubtAfter, so the cluster may have
+//              been down. `Forwarder` holds requests until etcd is checked. The member is then
+//              away.
 //   asking     It is in doubt and cannot reach etcd, so it asks whether another member is serving.
 #pragma once
 

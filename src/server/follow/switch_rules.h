@@ -11,7 +11,8 @@
 
 namespace stele::server {
 
-// The longest time for which requests are held. After that, the switch is abandoned.
+// The longest time for which a switch holds requests. After that, it is abandoned. A member that
+// is in doubt holds them too, without a limit (fallback_steps.h).
 inline constexpr absl::Duration kHoldMax = absl::Seconds(2);
 // What a forced promotion adds to the revision, so that clients notice what is lost.
 inline constexpr std::int64_t kForcedJump = 1'000'000'000;

@@ -1,6 +1,7 @@
 // Keeps an archive up to date with a leader's log (docs/internals/archive.md). It has no thread and
 // no clock of its own, and lives for one term of leadership.
 //
+// It decides when the log and a checkpoint are due, and which failures are lasting problems.
 // It owns the catalog of the archive, and the progress record that the cluster replicates. It
 // writes only under an archive ID and a token that the cluster has committed, and reports a point
 // as restorable only if a checkpoint and an unbroken log lead to it.
