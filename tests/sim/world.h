@@ -75,6 +75,7 @@ class World {
     return id.value > members_.size() ? nullptr : members_[id.value - 1].get();
   }
   std::vector<Member*> LiveMembers() const;
+  void RunUntil(Micros time);
 
  private:
   void RunFaulty();
@@ -89,7 +90,6 @@ class World {
   }
   void DeliverAt(raft::NodeId at, raft::Message message);
   void OnUnreachable(raft::NodeId from, raft::NodeId to);
-  void RunUntil(Micros time);
   std::string WhyNotAtRest() const;
   std::string WhyNotAtRest(const Member& member, const server::RaftFacts& first) const;
 

@@ -194,9 +194,7 @@ std::string FullWorkload::WhyNotAtRest() {
 }
 
 void FullWorkload::CheckAtEnd() {
-  // For what is on its way to clients.
-  for (const Micros until = queue_.now() + kDeliveryTime; queue_.RunNext(until);) {
-  }
+  world_.RunUntil(queue_.now() + kDeliveryTime);  // for what is on its way to clients
   const std::uint64_t first = ClientPort::RoomsOf(world_.LiveMembers().front())->StateHash();
   journal_.Mix(first);
   for (Member* member : world_.LiveMembers()) {
