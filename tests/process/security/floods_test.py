@@ -125,8 +125,9 @@ class FloodsTest(BudgetCase):
         self.expect_full(member, "memory")
         member.wait_until("closed stalled connections", lambda: hits(member, "memory") >= 10)
         self.expect_service(member)
-        self.assertTrue(receives(self.post(member.address, "kv/range", LARGE, OTHER), b"count"))
+        # One at a time: with both responses, this host would hold more than half of an even share.
         self.assertTrue(receives(paused, b'"count":"4"'))
+        self.assertTrue(receives(self.post(member.address, "kv/range", LARGE, OTHER), b"count"))
 
     def test_unfinished_headers(self):
         member = self.small_member()
