@@ -155,7 +155,7 @@ absl::StatusOr<Renewal> RenewClient(const JoinTransport& transport,
     const bool drops_ca = !ClientBundle(response->authorities())
                                .starts_with(ReadPrivateFile(files.ca()).value_or(""));
     const bool reloads = options.reload && (is_new || drops_ca);
-    STELE_TRY(reloads ? WritePrivateFile(ReloadMark(files), "") : absl::OkStatus());
+    if (reloads) STELE_TRY(WritePrivateFile(ReloadMark(files), ""));
     STELE_TRY(StoreRenewal(*response, files, next_key, &*pair));
     if (reloads) renewal.reload = ReloadIfPending(files, options);
     if (!is_new) break;

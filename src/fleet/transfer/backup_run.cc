@@ -194,8 +194,8 @@ class BackupRun {
   absl::Status ForEachVolume(
       const std::function<absl::Status(const Volume&, const fs::path&)>& work) const {
     for (const Volume& volume : with_files_) {
-      const absl::StatusOr<fs::path> place = context_.docker.volumes().PlaceOf(volume.name);
-      STELE_TRY(place.ok() ? work(volume, *place) : place.status());
+      STELE_TRY_ASSIGN(const fs::path place, context_.docker.volumes().PlaceOf(volume.name));
+      STELE_TRY(work(volume, place));
     }
     return absl::OkStatus();
   }

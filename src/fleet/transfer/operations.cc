@@ -237,7 +237,7 @@ class Operation {
     for (const fs::path& stage : stages_) receivers.emplace_back(stage);
     return sender->RunTransfer([&](FrameKind kind, const std::string& data) {
       for (const fs::path& stage : stages_) {
-        STELE_TRY(kind == FrameKind::kStarted ? SyncFileSystem(stage) : absl::OkStatus());
+        if (kind == FrameKind::kStarted) STELE_TRY(SyncFileSystem(stage));
       }
       if (kind != FrameKind::kOutput) return Emit(kind, data);
       const auto volume = static_cast<unsigned char>(data[0]);

@@ -142,7 +142,7 @@ absl::Status TreeSender::SendBlocks(int file, int64_t size, BlockHashes& blocks)
       const BlockHashes::mapped_type both = {hash.low64, hash.high64};
       differs = std::exchange(blocks[offset], both) != both;
     }
-    STELE_TRY(differs ? emit_(block) : absl::OkStatus());
+    if (differs) STELE_TRY(emit_(block));
     STELE_TRY(on_read_(count));
   }
   return absl::OkStatus();

@@ -44,7 +44,7 @@ absl::StatusOr<bool> AdvanceAdoption(const BlockingReplica& replica) {
       view->Members(), [&stored](const auto& member) { return stored.Has(member.id()); });
   if (is_noted && !have_all) return false;
   stored.record.set_is_finished(have_all);
-  STELE_TRY(have_all ? EnableAuth(replica, "") : absl::OkStatus());
+  if (have_all) STELE_TRY(EnableAuth(replica, ""));
   STELE_TRY(replica.Put(pki::kAdoptionSetting, stored.record.SerializeAsString(), stored.version));
   return have_all;
 }

@@ -42,7 +42,7 @@ class SnapshotDifference {
       changed_first_.insert(event->kv().key());
       next_sub_ = revision.sub + 1;
     }
-    STELE_TRY(revision.main > first_new ? Compare() : absl::OkStatus());
+    if (revision.main > first_new) STELE_TRY(Compare());
     return stager_.Add(event, revision.sub);
   }
 
@@ -95,7 +95,8 @@ absl::Status StageCopy(const FollowMember& member, const storage::ReadView& old,
     return member.Leads() ? difference.Add(revision, event)
                           : absl::CancelledError("not the leader");
   });
-  STELE_TRY(last.ok() ? difference.Compare() : last.status());
+  STELE_TRY(last.status());
+  STELE_TRY(difference.Compare());
   STELE_TRY(stager.Flush());
   STELE_TRY(window.Finish());
   if (difference.foreign_versions() > 0) {

@@ -15,9 +15,9 @@ namespace {
 
 absl::Status EndWayBack(const FollowMember& member, const stelepb::FollowPlan& plan,
                         const absl::Status& cause) {
-  STELE_TRY(member.Leads()
-                ? member.Halt(plan, absl::StrCat("there is no way back: ", cause.message()))
-                : absl::OkStatus());
+  if (member.Leads()) {
+    STELE_TRY(member.Halt(plan, absl::StrCat("there is no way back: ", cause.message())));
+  }
   return absl::CancelledError();
 }
 

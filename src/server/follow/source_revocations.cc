@@ -76,7 +76,7 @@ absl::Status CopyRevocations(const FollowMember& member) {
     const std::string seen = absl::StrCat("follow/", pki::kRevokedUsersPrefix, user);
     const std::string value = std::to_string(generation);
     if (FindSetting(*member.View(), seen).value_or(stelepb::Setting()).value() == value) continue;
-    STELE_TRY(copies[user] == generation ? absl::OkStatus() : RevokeHere(member, user, generation));
+    if (copies[user] != generation) STELE_TRY(RevokeHere(member, user, generation));
     STELE_TRY(member.replica.Put(seen, value));
   }
   return absl::OkStatus();

@@ -98,7 +98,7 @@ AdmissionSurroundings ClusterJoin::WayToOthers() const {
 
 absl::Status ClusterJoin::SeekAdmissionOfOthers(const std::function<bool()>& give_up) {
   const bool founding = replica_.facts().last_index == 0 && bootstrapper_.IsFounder(identity_);
-  STELE_TRY(founding ? bootstrapper_.AwaitRefusalLifted(give_up) : absl::OkStatus());
+  if (founding) STELE_TRY(bootstrapper_.AwaitRefusalLifted(give_up));
   Admission admission = MakeAdmission(
       founding && options_.initial_members.size() > 1 ? kFoundingPatience : kAdmissionPatience);
   AdmissionWait wait = AdmissionWait::BeginningAt(host_.Now());

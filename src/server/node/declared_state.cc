@@ -102,7 +102,7 @@ absl::Status DeclaredState::FollowPassword() {
   if (options_.initial_root_password_file.empty()) return absl::OkStatus();
   STELE_TRY_ASSIGN(const auto password, ReadPasswordFile(options_.initial_root_password_file));
   const bool is_new = password != password_;
-  STELE_TRY(is_new ? ApplyIfChanged(password) : absl::OkStatus());
+  if (is_new) STELE_TRY(ApplyIfChanged(password));
   password_ = password;
   const std::string hash = RootHashOf(*replica_.reader->Serializable());
   if (std::exchange(root_hash_, hash) == hash && !is_new) return absl::OkStatus();

@@ -71,8 +71,8 @@ absl::Status Renderer::Deliver(const Snapshot& snapshot) {
   }
   // A crash may have left files in place that were never checked.
   STELE_TRY(RestorePrevious());
-  const absl::StatusOr<text::Strings> contents = Render(snapshot);
-  STELE_TRY(contents.ok() ? Write(*contents, snapshot.revision) : contents.status());
+  STELE_TRY_ASSIGN(const text::Strings contents, Render(snapshot));
+  STELE_TRY(Write(contents, snapshot.revision));
   return Reload();
 }
 

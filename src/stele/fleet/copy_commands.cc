@@ -97,7 +97,7 @@ absl::Status RunMove(const MoveFlags& flags, cli::Session& session, const FleetS
   }
   std::vector<Volume> copies = {copy};
   const bool moves = copy.host != flags.to;
-  STELE_TRY(moves ? MoveCopies(session, state, copies, flags.to) : absl::OkStatus());
+  if (moves) STELE_TRY(MoveCopies(session, state, copies, flags.to));
   std::string report;
   Json list = Json::array();
   for (const Volume& each : copies) {

@@ -261,7 +261,7 @@ absl::Status RollBackJob(cli::Session& session, const VisibleFleet& fleet, const
     STELE_TRY_ASSIGN(const bool is_back, WithdrawFromRelease(session, *fleet, name, flags.dry_run));
     if (is_back) return EditJob(session, name, flags, [](const Job& job) { return job; });
     WarnOfRollback(*fleet, name);
-    STELE_TRY(flags.dry_run ? absl::OkStatus() : WithdrawWaitingVersions(session, *fleet, name));
+    if (!flags.dry_run) STELE_TRY(WithdrawWaitingVersions(session, *fleet, name));
   } else {
     cli::Warn(
         "you may not read the other jobs, so updates that wait for this one are not withdrawn");
@@ -306,7 +306,7 @@ cli::Runner PrepareFleetStop(cli::FlagSet& flags) {
                        CommitFor(session, {{{key, Guard::Field::kVersion, 0}}, {}}));
       if (absent.succeeded) return NoSuchJob(name);
     }
-    STELE_TRY(wait->detach ? absl::OkStatus() : CheckMayWait(session, keys));
+    if (!wait->detach) STELE_TRY(CheckMayWait(session, keys));
     STELE_TRY(DeleteKeys(session, keys));
     for (const std::string& name : arguments) {
       cli::PrintResult("", StoppedJson(name, /*dry_run=*/false));

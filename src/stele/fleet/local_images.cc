@@ -114,9 +114,9 @@ absl::StatusOr<ArchivedImage> LocalImages::Build(const ImageBuild& build) {
   if (Is("podman") || Is("buildah")) words.insert(words.end(), {"--format=docker", "--layers"});
   words.insert(words.end(), build.flags.begin(), build.flags.end());
   if (!build.dockerfile_text.empty()) {
-    const absl::StatusOr<fs::path> file = NewPath();
-    STELE_TRY(file.ok() ? WriteAtomically(*file, build.dockerfile_text) : file.status());
-    words.push_back("--file=" + file->string());
+    STELE_TRY_ASSIGN(const fs::path file, NewPath());
+    STELE_TRY(WriteAtomically(file, build.dockerfile_text));
+    words.push_back("--file=" + file.string());
   } else if (!build.dockerfile.empty()) {
     words.push_back("--file=" + build.dockerfile);
   }

@@ -194,7 +194,7 @@ class ApplyCommand {
         (!has_prefix() && !format_.empty() && format != SourceFormat::kExport)) {
       return cli::Failure(cli::kExitBadArguments, "give --prefix once, to say where the keys go");
     }
-    STELE_TRY(has_prefix() ? RefuseOpenPrefix(prefix_[0]) : absl::OkStatus());
+    if (has_prefix()) STELE_TRY(RefuseOpenPrefix(prefix_[0]));
     absl::StatusOr<KeySource> source = ReadKeySource(
         path, has_prefix() ? std::optional(prefix_[0]) : std::nullopt, *format, profiles_);
     if (source.ok()) return source;

@@ -127,8 +127,8 @@ absl::Status QueueClaim::Hold() {
     if (options_.gives_up) return absl::AlreadyExistsError(DescribeHolder(client_, options_.name));
     if (options_.logs_wait) Log("waiting, because " + DescribeHolder(client_, options_.name));
   }
-  STELE_TRY(is_first.value_or(true) ? is_first.status()
-                                    : place.WaitForTurn(absl::InfiniteFuture()));
+  STELE_TRY(is_first.status());
+  if (!*is_first) STELE_TRY(place.WaitForTurn(absl::InfiniteFuture()));
   const std::string foreign_lock = FindForeignLock(client_, options_.name);
   {
     const std::lock_guard lock(mutex_);

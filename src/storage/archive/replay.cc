@@ -130,9 +130,9 @@ absl::Status Replay::Download(const stelepb::ArchivedCheckpoint& manifest, stora
                      storage::SyncedFile::Create(fs, absl::StrCat(dir, "/", file.name())));
     for (const std::string& chunk : file.chunks()) {
       STELE_TRY(options_.progress("downloading checkpoint", done, total));
-      const absl::StatusOr<std::string> bytes = archive_.GetChunk(chunk);
-      STELE_TRY(bytes.ok() ? out->Append(*bytes) : bytes.status());
-      done += std::ssize(*bytes);
+      STELE_TRY_ASSIGN(const std::string bytes, archive_.GetChunk(chunk));
+      STELE_TRY(out->Append(bytes));
+      done += std::ssize(bytes);
     }
     STELE_TRY(out->Finish());
   }

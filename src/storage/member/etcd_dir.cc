@@ -70,8 +70,8 @@ absl::StatusOr<storage::EtcdMembers> AdvanceMembers(storage::EtcdMembers cluster
                                                     std::uint64_t index) {
   while (index++ < wal.last().index.value) {
     if (!wal.MayChangeV2Store(index)) continue;
-    const absl::StatusOr<etcdfilespb::Entry> entry = wal.Read(index);
-    STELE_TRY(entry.ok() ? storage::ApplyToEtcdMembers(*entry, &cluster) : entry.status());
+    STELE_TRY_ASSIGN(const etcdfilespb::Entry entry, wal.Read(index));
+    STELE_TRY(storage::ApplyToEtcdMembers(entry, &cluster));
   }
   return cluster;
 }

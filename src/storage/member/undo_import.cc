@@ -111,7 +111,7 @@ class ImportUndo {
     }
     const auto wal_lock = LockLinkedWal(fs_, member_);
     if (absl::IsAborted(wal_lock.status())) return wal_lock.status();
-    STELE_TRY(discard_writes ? absl::OkStatus() : CheckNothingWasWritten(fs_, member_));
+    if (!discard_writes) STELE_TRY(CheckNothingWasWritten(fs_, member_));
     return change_.Begin(kept);
   }
 
