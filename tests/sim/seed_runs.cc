@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <cstdio>
 #include <cstdlib>
 #include <ctime>
 #include <mutex>
@@ -65,9 +66,20 @@ class Runner {
     const std::lock_guard lock(mutex_);
     totals_.Add(result);
     if (repeats) ++totals_.repeated;
+    ShowProgress();
     if (why.empty()) return;
     ++totals_.failed;
     failed_(options, result, why);
+  }
+
+  // REQUIRES: mutex_ is held.
+  void ShowProgress() {
+    constexpr std::chrono::seconds kInterval{10};
+    const auto now = std::chrono::steady_clock::now();
+    if (now - shown_ < kInterval) return;
+    shown_ = now;
+    std::fprintf(stderr, "%llu seeds and %.0f simulated s so far\n",
+                 static_cast<unsigned long long>(totals_.seeds), totals_.SimulatedSeconds());
   }
 
   const SeedRange& range_;
@@ -75,6 +87,7 @@ class Runner {
   std::mutex mutex_;
   std::uint64_t taken_ = 0;
   Totals totals_;
+  std::chrono::steady_clock::time_point shown_ = std::chrono::steady_clock::now();
 };
 
 }  // namespace
