@@ -1,5 +1,5 @@
-// The keys in which Stele keeps the state of rollouts and the fleet. They describe one
-// cluster at one time, and hold copies of secrets, so they are not configuration.
+// The keys in which Stele keeps the state of rollouts, services and the fleet. They describe one
+// cluster at one time, and some hold copies of secrets, so they are not configuration.
 #pragma once
 
 #include <string_view>
@@ -14,7 +14,8 @@ inline constexpr char kOwnRecordsNote[] =
 // Whether a command for `prefix` passes over the key.
 inline bool IsUnnamedOwnRecord(std::string_view prefix, std::string_view key) {
   return !prefix.starts_with("/stele") &&
-         (key.starts_with(kRolloutsRoot) || key.starts_with("/stele/fleet/"));
+         (key.starts_with(kRolloutsRoot) || key.starts_with("/stele/health/") ||
+          key.starts_with("/stele/fleet/"));
 }
 
 }  // namespace stele::history

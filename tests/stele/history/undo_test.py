@@ -225,7 +225,8 @@ class FormatTest(BulkCase):
 
     def test_steles_own_records_count_only_if_the_prefix_names_them(self):
         first = self.put("/stele/mine", "1")
-        own = {b"/stele/rollouts/r/state": b"{}", b"/stele/fleet/jobs/j": b"{}"}
+        own = {b"/stele/rollouts/r/state": b"{}", b"/stele/fleet/jobs/j": b"{}",
+               b"/stele/health/hosts/web-1": b"[{}]"}
         for key, value in own.items():
             self.put(key, value)
         self.assertNotIn("/state", self.stele("export", "--prefix=/"))
