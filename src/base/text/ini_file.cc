@@ -86,12 +86,13 @@ class IniTree {
     if (HasOptions() && line.text.find_first_of(";#") < equals) return kNowhere;
     if (dialect_ != nullptr) return equals;
     if (!HasColonBeforeEquals(line)) return line.text.find_first_of("=:");
-    if (colon_ == Colon::kPerhapsInName) {
+    const std::size_t colon = line.text.find(':');
+    const bool has_blank = IsIniBlank(line.text[colon + 1]);
+    if (colon_ == Colon::kPerhapsInName && !has_blank) {
       Warn("the name ends at =, and includes the colon");
       return equals;
     }
-    const std::size_t colon = line.text.find(':');
-    if (colon_ == Colon::kPerhapsSeparator || !IsIniBlank(line.text[colon + 1])) {
+    if (colon_ != Colon::kSeparator || !has_blank) {
       Warn("the name ends at the colon; for a name with a colon, write `a:b = value`");
     }
     return colon;

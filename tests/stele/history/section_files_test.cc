@@ -47,6 +47,7 @@ TEST(IniTest, AColonBelongsToTheNameWhereTheProgramSaysSo) {
 TEST(IniTest, ADoubtfulColonIsNamed) {
   EXPECT_EQ(Ini("a:b=1\nc:d = 2"), "a:b=1|c:d=2|!1!2");
   EXPECT_EQ(Ini("a:b=1\na:c=2"), "a:b=1|a:c=2|!1!2");
+  EXPECT_EQ(Ini("a:b = 1\nurl: pg://u:p@h/?c=d"), "a:b=1|url=pg://u:p@h/?c=d|!1!2");
   EXPECT_EQ(Ini("x = 1\ndsn:host=db"), "dsn=host=db|x=1|!2");
   EXPECT_EQ(Ini("x: 1\na:b = 2"), "a=b = 2|x=1|!2");
   EXPECT_EQ(Ini("x: 1\nurl: http://h/?a=b\nt = 1:2"), "t=1:2|url=http://h/?a=b|x=1|");
