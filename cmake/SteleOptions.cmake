@@ -1,5 +1,10 @@
-# CI runs the quick build. Other builds have warnings that we have not seen, which must not stop them.
-option(STELE_WERROR "Treat compiler warnings as errors" ${STELE_IS_QUICK})
+# CI runs the quick build with g++ 12. Other builds have warnings that we have not seen, which must
+# not stop them.
+set(is_like_ci OFF)
+if(STELE_IS_QUICK AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
+  set(is_like_ci ON)
+endif()
+option(STELE_WERROR "Treat compiler warnings as errors" ${is_like_ci})
 
 # Flags of our own code, as the interface target `stele_options`. Generated code does not link it.
 add_library(stele_options INTERFACE)

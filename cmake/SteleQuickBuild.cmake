@@ -6,14 +6,18 @@ if(NOT STELE_QUICK_BUILD OR STELE_CLIENT_ONLY)
   return()
 endif()
 
+# One program holds objects of both compilers, which is tested only for the pairs of Debian 12 and 13.
+string(REGEX MATCH "^[0-9]+" gcc_version ${CMAKE_CXX_COMPILER_VERSION})
+set(clang_for_gcc_12 clang++-14)
+set(clang_for_gcc_14 clang++-19)
+set(STELE_COLD_COMPILER ${clang_for_gcc_${gcc_version}})
+find_program(CLANG_PROGRAM NAMES ${STELE_COLD_COMPILER})
 find_program(CCACHE_PROGRAM ccache)
-find_program(CLANG_PROGRAM clang++-14)
 find_program(MOLD_PROGRAM mold)
-# One program holds objects of both compilers, which is tested only for this pair.
 if(NOT (CCACHE_PROGRAM AND CLANG_PROGRAM AND MOLD_PROGRAM AND STELE_UNITY) OR STELE_SANITIZE OR
-   NOT "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION} ${CMAKE_SYSTEM_PROCESSOR}"
-   MATCHES "^GNU 12\\..* x86_64$")
-  message(STATUS "A full build: the quick one needs g++ 12, clang 14, ccache and mold on amd64")
+   NOT "${CMAKE_CXX_COMPILER_ID} ${CMAKE_SYSTEM_PROCESSOR}" STREQUAL "GNU x86_64")
+  message(STATUS "A full build: the quick one needs g++ 12 with clang 14 or g++ 14 with clang 19, "
+                 "and ccache and mold, on amd64")
   return()
 endif()
 
@@ -80,7 +84,7 @@ function(stele_use_header_set target folder is_cold)
     target_compile_definitions(${target} PRIVATE $<TARGET_PROPERTY:${set},COMPILE_DEFINITIONS>)
     target_include_directories(${target} SYSTEM PRIVATE ${STELE_GEN_DIR})
     target_precompile_headers(${target} REUSE_FROM ${set})
-    target_link_libraries(${target} PRIVATE $<BUILD_INTERFACE:stele_instances>)
+    target_link_libraries(${target} PRIVATE $<BUILD_INTERFACE:stele_hot_strings>)
     return()
   endforeach()
 endfunction()
@@ -119,7 +123,7 @@ function(stele_finish_quick_build)
     get_target_property(is_cold ${target} STELE_COLD)
     if(is_cold)
       set_target_properties(${target} PROPERTIES
-        CXX_COMPILER_LAUNCHER "${STELE_QUICK_DIR}/compile;cold"
+        CXX_COMPILER_LAUNCHER "${STELE_QUICK_DIR}/compile;${STELE_COLD_COMPILER}"
         ARCHIVE_OUTPUT_DIRECTORY ${CMAKE_ARCHIVE_OUTPUT_DIRECTORY}/cold)
     endif()
     stele_origin(origin ${target})

@@ -38,18 +38,14 @@ endif()
 set_source_files_properties(src/server/monitoring/process_metrics.cc TARGET_DIRECTORY stele_monitoring
   PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
 
-# Each compiler needs its own, because they mangle the name of fmt's function differently.
-stele_library(stele_instances_cold SOURCES cmake/quick/instances.cc LIBS fmt::fmt)
-stele_library(stele_instances SOURCES cmake/quick/instances.cc LIBS stele_instances_cold)
-stele_cold(stele_instances_cold)
+stele_library(stele_hot_strings SOURCES cmake/quick/hot_strings.cc)
 
 set(common_headers
   <algorithm> <condition_variable> <deque> <filesystem> <optional> <set> <span> <thread> <variant>
   <absl/container/btree_map.h> <absl/container/flat_hash_map.h> <absl/functional/any_invocable.h>
   <absl/status/statusor.h> <absl/strings/str_cat.h> <absl/strings/str_join.h>
   <absl/strings/str_split.h> <absl/time/time.h> <proto/rpc.pb.h> <proto/stele.pb.h>)
-set(server_headers <cmake/quick/instances.h> <spdlog/spdlog.h> <proto/command.pb.h>
-  <proto/peer.pb.h>)
+set(server_headers <spdlog/spdlog.h> <proto/command.pb.h> <proto/peer.pb.h>)
 # clang reads only what a file uses of a precompiled header, so its sets can be larger.
 set(cold_headers <fstream> <future> <iostream> <random> <absl/strings/str_format.h> <fmt/format.h>
   <nlohmann/json.hpp> <proto/cluster.pb.h>)
