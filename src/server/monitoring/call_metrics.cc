@@ -95,10 +95,9 @@ void AddVersions(const Fronts& fronts, Families* families) {
   families->Begin(MetricType::Counter, "etcd_server_client_requests_total",
                   "RPCs by the API version that the client reports.");
   for (const auto& [version, sum] : readings) {
-    const auto add = [families, version = version](const char* type, std::uint64_t count) {
+    const auto add = [families, label = version](const char* type, std::uint64_t count) {
       if (count == 0) return;
-      families->Sample(static_cast<double>(count),
-                       {{"client_api_version", version}, {"type", type}});
+      families->Sample(static_cast<double>(count), {{"client_api_version", label}, {"type", type}});
     };
     add("stream", sum.stream);
     add("unary", sum.unary);
