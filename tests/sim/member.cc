@@ -149,8 +149,9 @@ absl::StatusOr<std::unique_ptr<storage::LogStore>> Member::OpenLog() {
 void Member::MakeProcess(std::unique_ptr<storage::LogStore> log) {
   process_ = std::make_unique<Process>();
   process_->log = log.get();
-  process_->proposals =
-      std::make_unique<server::Proposals>(server::Proposals::Options{}, this, random_.Next());
+  server::Proposals::Options proposals;
+  proposals.waiting_max = around_.swarm->pending_writes;
+  process_->proposals = std::make_unique<server::Proposals>(proposals, this, random_.Next());
   server::Reads::Options reads;
   reads.mutation = around_.bug.mutation;
   process_->reads =

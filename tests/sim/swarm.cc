@@ -86,6 +86,7 @@ void DrawSettings(RandomStream* random, Swarm* swarm) {
   swarm->inflight_appends = random->Pick<int>({1, 1, 4, 256});
   swarm->applying_bytes = random->Pick<std::uint64_t>({256, 16 << 20});
   swarm->uncommitted_bytes = random->Pick<std::uint64_t>({4096, 64 << 20, 64 << 20});
+  if (swarm->uncommitted_bytes == 4096 && swarm->segment_bytes == 4096) swarm->pending_writes = 8;
   swarm->snapshot_count = random->Pick<std::uint64_t>({5, 30, 200, 2000});
   swarm->catch_up_entries = random->Pick<std::uint64_t>({0, 5, 50, 500});
   swarm->flush_every = random->Pick<std::uint64_t>({1, 10, 100, 1000});

@@ -59,6 +59,7 @@ void VisitFields(SwarmType* s, Visit visit) {
   visit("inflight", s->inflight_appends);
   visit("applying_bytes", s->applying_bytes);
   visit("uncommitted_bytes", s->uncommitted_bytes);
+  visit("pending_writes", s->pending_writes);
   visit("snapshot_count", s->snapshot_count);
   visit("catch_up", s->catch_up_entries);
   visit("flush_every", s->flush_every);
