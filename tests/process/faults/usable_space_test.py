@@ -51,7 +51,7 @@ class ReservedBlocksTest(DiskCase):
     def start(self, wrapper=(), owner=0, options="defaults"):
         """Starts a member on an ext4 of 1 GiB, of which 40 % are reserved."""
         image = self.root / "image"
-        subprocess.run(["/sbin/mkfs.ext4", "-q", "-m", "40", image, "1g"], check=True,
+        subprocess.run(["mkfs.ext4", "-q", "-m", "40", image, "1g"], check=True,
                        stdout=subprocess.DEVNULL)
         self.mount("-o", f"loop,{options}", image)
         self.root.chmod(0o755)
