@@ -106,8 +106,9 @@ class Answer final : public HttpResponder {
 
 JsonGateway& Gateway() {
   static const EveryMethod methods;
-  static JsonGateway gateway({.max_message_bytes = kMessageBytesMax, .in_background = nullptr},
-                             &methods);
+  static JsonGateway gateway(
+      {.max_message_bytes = kMessageBytesMax, .in_background = nullptr, .memory = nullptr},
+      &methods);
   return gateway;
 }
 

@@ -150,7 +150,7 @@ void Member::MakeProcess(std::unique_ptr<storage::LogStore> log) {
   process_ = std::make_unique<Process>();
   process_->log = log.get();
   server::Proposals::Options proposals;
-  proposals.waiting_max = around_.swarm->pending_writes;
+  if (around_.swarm->pending_writes != 0) proposals.waiting_max = around_.swarm->pending_writes;
   process_->proposals = std::make_unique<server::Proposals>(proposals, this, random_.Next());
   server::Reads::Options reads;
   reads.mutation = around_.bug.mutation;

@@ -66,7 +66,7 @@ struct Swarm {
   int inflight_appends = 0;
   std::uint64_t applying_bytes = 0;
   std::uint64_t uncommitted_bytes = 0;
-  std::uint64_t pending_writes = 20'000;  // at one member; further ones are refused
+  std::uint64_t pending_writes = 0;  // at one member, which refuses more; 0: its default
   std::uint64_t snapshot_count = 0;
   std::uint64_t catch_up_entries = 0;
   std::uint64_t flush_every = 0;  // entries between the store's flush points

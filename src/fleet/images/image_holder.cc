@@ -190,8 +190,8 @@ void ImageHolder::Sweep(const std::map<std::string, NeededImage>& needed, absl::
   const absl::Time now = absl::Now();
   for (const auto& [id, use] : needed) {
     // The files decide, because the list may have been lost.
-    if (std::erase_if(images_, [&id = id](const PulledImage& each) { return each.id == id; }) > 0 ||
-        (IsDigest(id) && blobs_.Has(id))) {
+    const auto is_needed = [&wanted = id](const PulledImage& each) { return each.id == wanted; };
+    if (std::erase_if(images_, is_needed) > 0 || (IsDigest(id) && blobs_.Has(id))) {
       images_.push_back({id, RepositoryOf(use.name), now});
     }
   }

@@ -197,7 +197,10 @@ Job Completed(Job job) {
 
 Job Reverted(Job job, std::string reason) {
   SwapVersions(job, std::move(reason));
-  if (!RestoreEarlier(job)) job.previous = job.earlier = std::nullopt;
+  if (!RestoreEarlier(job)) {
+    job.previous.reset();
+    job.earlier.reset();
+  }
   return job;
 }
 

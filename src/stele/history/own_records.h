@@ -2,7 +2,11 @@
 // cluster at one time, and some hold copies of secrets, so they are not configuration.
 #pragma once
 
+#include <string>
 #include <string_view>
+
+#include "src/base/service_names.h"
+#include "src/command/records/fleet_root.h"
 
 namespace stele::history {
 
@@ -13,9 +17,10 @@ inline constexpr char kOwnRecordsNote[] =
 
 // Whether a command for `prefix` passes over the key.
 inline bool IsUnnamedOwnRecord(std::string_view prefix, std::string_view key) {
+  static const std::string kHealthPrefix = std::string(kHealthRoot) + '/';
   return !prefix.starts_with("/stele") &&
-         (key.starts_with(kRolloutsRoot) || key.starts_with("/stele/health/") ||
-          key.starts_with("/stele/fleet/"));
+         (key.starts_with(kRolloutsRoot) || key.starts_with(kHealthPrefix) ||
+          key.starts_with(fleet::kRoot));
 }
 
 }  // namespace stele::history

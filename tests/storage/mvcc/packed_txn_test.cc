@@ -77,8 +77,8 @@ TEST(PackedTxnTest, SmallAndRandomTransactionsAndOtherCommandsStayAsTheyAre) {
 TEST(PackedTxnTest, AMalformedFieldIsNotUnpacked) {
   const std::string good =
       Parsed(PackTxn(TxnOf(std::string(600, 'x')).SerializeAsString())).packed_txn();
-  std::vector<std::string> fields = {good + 'x', absl::HexStringToBytes("ffffffff0f00"),
-                                     absl::HexStringToBytes("0110ff")};
+  std::vector<std::string> fields = {good + 'x', std::string("\xff\xff\xff\xff\x0f\x00", 6),
+                                     "\x01\x10\xff"};
   for (std::size_t size = 0; size < good.size(); ++size) fields.push_back(good.substr(0, size));
   for (const std::string& field : fields) {
     stelepb::Command command;
