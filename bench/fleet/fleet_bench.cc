@@ -1,6 +1,6 @@
 // stele_fleet_bench ENDPOINT AGENTS INSTANCES...: how fast jobs are placed. Each agent is the real
 // one, with a connection of its own to a real store; only its containers are imaginary. Prints one
-// line of JSON for each job. docs/fleet/fleet.md has the figures.
+// line of JSON for each job. docs/internals/fleet.md has the figures.
 #include <sys/resource.h>
 #include <unistd.h>
 
