@@ -382,7 +382,7 @@ class IdleTest(HttpsCase):
             pages = int(pathlib.Path(f"/proc/{host.agent.pid}/statm").read_text().split()[1])
             mebibytes = pages * os.sysconf("SC_PAGE_SIZE") / 2**20
             print(f"{host.name}: {share:.2%} of a core, {mebibytes:.0f} MiB")
-            self.assertLess(share, 0.005)
+            self.assertLess(share, lab_case.IDLE_SHARE_MAX)
             self.assertLess(mebibytes, 50)
 
 

@@ -460,7 +460,7 @@ class NetworkTest(NetworkCase):
         memory = int(stat.read_text().split()[23]) * os.sysconf("SC_PAGESIZE") / 2**20
         print(f"an idle agent: {share:.2%} of a core, {memory:.0f} MiB")
         if "STELE_SANITIZED" not in os.environ:
-            self.assertLess(share, 0.005)
+            self.assertLess(share, lab_case.IDLE_SHARE_MAX)
             self.assertLess(memory, 50)
 
     def test_the_fleet_changes_to_wireguard_and_back(self):

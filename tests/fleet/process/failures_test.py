@@ -6,7 +6,7 @@ import signal
 import socket
 import time
 
-from lab_case import DiscoveryClient, LabCase, fleet_lab, get, main, resolve, serves
+from lab_case import IDLE_SHARE_MAX, DiscoveryClient, LabCase, fleet_lab, get, main, resolve, serves
 
 wait_until = fleet_lab.wait_until
 
@@ -89,7 +89,7 @@ class FailuresTest(LabCase):
             print(f"idle agent: {percent:.2f} % of a core, {mebibytes:.1f} MiB")
             if "libasan" not in pathlib.Path(f"/proc/{pid}/maps").read_text():
                 self.assertLess(mebibytes, 40)
-                self.assertLess(percent, 5 if self.short else 0.5)
+                self.assertLess(percent, 5 if self.short else 100 * IDLE_SHARE_MAX)
 
     def test_5_the_instances_of_a_killed_host_serve_elsewhere(self):
         victim = next(host for host in self.hosts if any(

@@ -17,9 +17,12 @@ sys.path.insert(0, str(ROOT / "tools/lab"))
 
 import fleet_lab  # noqa: E402
 import host_ufw  # noqa: E402
+from etcdctl_cluster import IS_BENCHMARK  # noqa: E402
 
 STORE = f"{fleet_lab.CALLER_ADDRESS}:2379"
 SKIPPED = 77
+# An idle agent wakes about 50 times a second, which costs 0.2 to 0.55 % of a core, by the machine.
+IDLE_SHARE_MAX = 0.005 if IS_BENCHMARK else 0.01
 
 
 def get(address, path="/", headers=None):
