@@ -2,9 +2,7 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdint>
 #include <map>
-#include <set>
 #include <utility>
 #include <vector>
 
@@ -32,24 +30,6 @@ bool HasColonBeforeEquals(const IniLine& line) {
   return equals != kNowhere && line.text.find(':') < equals;
 }
 
-// What a colon before the first `=` is, in a file without a dialect.
-enum class Colon : std::uint8_t { kSeparator, kPerhapsSeparator, kPerhapsInName };
-
-Colon ColonOf(const std::vector<IniLine>& lines) {
-  if (std::ranges::any_of(lines, HasOnlyColon)) return Colon::kSeparator;
-  std::set<std::string> names;
-  for (const IniLine& line : lines) {
-    if (!HasColonBeforeEquals(line)) continue;
-    const std::size_t colon = line.text.find(':');
-    // Nobody writes `a:b = c` for configparser, and it refuses a repeated name.
-    if ((!IsIniBlank(line.text[colon + 1]) && IsIniBlank(line.text[line.text.find('=') - 1])) ||
-        !names.insert(line.folder + line.text.substr(0, colon)).second) {
-      return Colon::kPerhapsInName;
-    }
-  }
-  return Colon::kPerhapsSeparator;
-}
-
 bool HasCommentMark(const std::string& text) {
   return std::ranges::any_of(std::array{" ;", "\t;", " #", "\t#"}, [&text](const char* mark) {
     return absl::StrContains(" " + text, mark);
@@ -62,7 +42,7 @@ class IniTree {
       : place_{file}, dialect_(dialect), report_(report) {}
 
   Node Read(const std::vector<IniLine>& lines) {
-    colon_ = ColonOf(lines);
+    uses_colons_ = std::ranges::any_of(lines, HasOnlyColon);
     for (const IniLine& line : lines) {
       if (!report_.status().ok()) break;
       place_.line = line.number;
@@ -88,25 +68,29 @@ class IniTree {
     if (!HasColonBeforeEquals(line)) return line.text.find_first_of("=:");
     const std::size_t colon = line.text.find(':');
     const bool has_blank = IsIniBlank(line.text[colon + 1]);
-    if (colon_ == Colon::kPerhapsInName && !has_blank) {
+    // Names are printed unmasked, so only the line's own form may lengthen its name: nobody writes
+    // `a:b = c` for configparser.
+    if (!uses_colons_ && !has_blank && IsIniBlank(line.text[equals - 1])) {
       Warn("the name ends at =, and includes the colon");
       return equals;
     }
-    if (colon_ != Colon::kSeparator || !has_blank) {
-      Warn("the name ends at the colon; for a name with a colon, write `a:b = value`");
+    if (uses_colons_ && has_blank) return colon;
+    const std::string advice = "; for a name with a colon, write `a:b = value`";
+    if (positions_.contains(line.folder + line.text.substr(0, colon))) {
+      report_.Error(place_, "the name ends at the colon, and repeats an earlier one" + advice);
     }
+    Warn("the name ends at the colon" + advice);
     return colon;
   }
 
   void AddOption(const IniLine& line) {
     const std::string name(BeforeIniComment(line.text));
-    if (!IsOptionWord(name) || !line.indented.empty()) {
+    if (!HasOptions() || !IsOptionWord(name)) {
       return report_.Error(place_,
                            "expected `[section]` or `name = value`; write `name =` for an empty "
                            "value, and begin a comment with ; or #");
     }
-    if (!HasOptions()) Warn("the line has no =, so it is stored as a name with an empty value");
-    Add(line.folder + name, std::string(HasOptions() ? *dialect_->bare_value : ""));
+    Add(line.folder + name, std::string(dialect_->bare_value.value_or("")));
   }
 
   void AddValue(const IniLine& line, std::size_t separator) {
@@ -161,7 +145,7 @@ class IniTree {
   Location place_;
   const IniDialect* const dialect_;
   Report& report_;
-  Colon colon_ = Colon::kSeparator;
+  bool uses_colons_ = false;  // some line is `name: value`
   Node map_ = {Node::Kind::kMap};
   std::map<std::string, std::size_t> positions_;  // among the children of `map_`
   std::map<std::string, int> lines_by_spelling_;

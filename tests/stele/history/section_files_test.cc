@@ -45,8 +45,8 @@ TEST(IniTest, AColonBelongsToTheNameWhereTheProgramSaysSo) {
 }
 
 TEST(IniTest, ADoubtfulColonIsNamed) {
-  EXPECT_EQ(Ini("a:b=1\nc:d = 2"), "a:b=1|c:d=2|!1!2");
-  EXPECT_EQ(Ini("a:b=1\na:c=2"), "a:b=1|a:c=2|!1!2");
+  EXPECT_EQ(Ini("a:b=1\nc:d = 2"), "a=b=1|c:d=2|!1!2");
+  EXPECT_THAT(Ini("a:b=1\na:c=2"), AllOf(StartsWith("f:2: "), HasSubstr("`a:b = value`")));
   EXPECT_EQ(Ini("a:b = 1\nurl: pg://u:p@h/?c=d"), "a:b=1|url=pg://u:p@h/?c=d|!1!2");
   EXPECT_EQ(Ini("x = 1\ndsn:host=db"), "dsn=host=db|x=1|!2");
   EXPECT_EQ(Ini("x: 1\na:b = 2"), "a=b = 2|x=1|!2");
@@ -57,9 +57,17 @@ TEST(IniTest, AnOptionNeedsNoValue) {
   EXPECT_EQ(Ini("[mysqld]\nport=1\n  skip-a\nskip-b # see: x=y\nmode=\n  skip-c"),
             "mysqld/mode=|mysqld/port=1|mysqld/skip-a=|mysqld/skip-b=|mysqld/skip-c=|");
   EXPECT_EQ(Ini("[core]\n\tbare\n\tpager =", ".git/config"), "core/bare=true|core/pager=|");
-  EXPECT_EQ(Ini("[s]\nColor"), "s/Color=|!2");
+  EXPECT_THAT(Ini("[s]\nColor"), AllOf(StartsWith("f:2: "), HasSubstr("`name =`")));
   EXPECT_THAT(Ini("[mysqld]\npassword hunter2"),
               AllOf(StartsWith("f:2: "), Not(HasSubstr("hunt"))));
+}
+
+// Names are printed and stored without masking.
+TEST(IniTest, NoGuessMakesANameOfASecret) {
+  EXPECT_EQ(Ini("level:default = info\ntoken:secret="), "level:default=info|token=secret=|!1!2");
+  for (const char* text : {"token:secret1=\ntoken:secret2=", "password =\nsecret"}) {
+    EXPECT_THAT(Ini(text), AllOf(StartsWith("f:2: "), Not(HasSubstr("secret"))));
+  }
 }
 
 TEST(IniTest, ARepeatedNameGivesAList) {
@@ -101,10 +109,10 @@ TEST(IniTest, WhatTheProgramWouldInterpretIsNamed) {
 
 TEST(IniTest, WarningsQuoteNothing) {
   const absl::StatusOr<KeySource> source =
-      ParseKeySource("a:secret = 1\n b=secret\nc='secret' ;\\\nc=secret\nsecret\nSecret=1", "f",
+      ParseKeySource("a:secret = 1\n b=secret\nc='secret' ;\\\nc=secret\nsecret=\nSecret=1", "f",
                      "/", SourceFormat::kIni);
   ASSERT_TRUE(source.ok());
-  EXPECT_EQ(source->warnings.size(), 8U);
+  EXPECT_EQ(source->warnings.size(), 7U);
   EXPECT_THAT(absl::StrJoin(source->warnings, "\n"), Not(HasSubstr("ecret")));
 }
 
