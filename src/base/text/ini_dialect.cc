@@ -29,7 +29,8 @@ constexpr std::array kIniDialects = {
                .paths = "*/smb.conf*",
                .lines = "global/workgroup[ =]*|global/server role[ =]*|global/idmap config *",
                .joint = "",
-               .collapses_blanks = true},
+               .collapses_blanks = true,
+               .has_colons_in_names = true},
     IniDialect{.program = "systemd",
                .paths = "*.service|*.socket|*.timer|*.mount|*.automount|*.path|*.slice|*.swap|"
                         "*.target|*.network|*.netdev|*.link|*.service.d/*|*/systemd/*.conf",
@@ -42,8 +43,13 @@ constexpr std::array kIniDialects = {
                .joint = "",
                .bare_value = "true",
                .syntax = "#;\"\\"},
-    IniDialect{.program = ".NET", .paths = "*/appsettings*.ini", .lines = ""},
-    IniDialect{.program = "npm", .paths = "*npmrc", .lines = "", .syntax = "#;$"},
+    IniDialect{
+        .program = ".NET", .paths = "*/appsettings*.ini", .lines = "", .has_colons_in_names = true},
+    IniDialect{.program = "npm",
+               .paths = "*npmrc",
+               .lines = "",
+               .syntax = "#;$",
+               .has_colons_in_names = true},
 };
 
 const IniDialect* MatchingDialect(absl::string_view IniDialect::*patterns,

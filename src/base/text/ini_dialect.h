@@ -20,6 +20,7 @@ struct IniDialect {
   absl::string_view syntax = {};
   bool skips_comments_when_joining = false;
   bool collapses_blanks = false;
+  bool has_colons_in_names = false;
 };
 
 // Null if neither the path nor a typical line tells. In all these dialects only `=` ends a name,

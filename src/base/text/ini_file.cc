@@ -90,6 +90,7 @@ class IniTree {
                            "expected `[section]` or `name = value`; write `name =` for an empty "
                            "value, and begin a comment with ; or #");
     }
+    if (line.is_deeper) Warn("the line is indented, but is stored as a setting of its own");
     Add(line.folder + name, std::string(dialect_->bare_value.value_or("")));
   }
 
@@ -151,6 +152,19 @@ class IniTree {
   std::map<std::string, int> lines_by_spelling_;
 };
 
+// `before` is the text of the previous setting.
+bool IsSettingOf(const IniDialect& dialect, const IniLine& line, absl::string_view before) {
+  const absl::string_view name =
+      BeforeIniComment(absl::string_view(line.text).substr(0, line.text.find('=')));
+  if (absl::StrContains(line.text, '=')) {
+    return dialect.has_colons_in_names || !absl::StrContains(name, ':');
+  }
+  // A word below `name =` can be its value, and a password must not become a name.
+  const bool may_be_value =
+      absl::EndsWith(before, "=") && (line.is_deeper || absl::StrContains(before, "password"));
+  return dialect.bare_value && IsOptionWord(name) && !may_be_value;
+}
+
 // The dialect that the file suggests, unless a line shows that it is for configparser after all.
 const IniDialect* ConfirmedDialect(const std::string& text, const std::string& file,
                                    Report& report) {
@@ -159,15 +173,15 @@ const IniDialect* ConfirmedDialect(const std::string& text, const std::string& f
   Report ignored;
   const std::vector<IniLine> lines = ReadIniLines(text, file, dialect, ignored);
   if (!ignored.status().ok()) return nullptr;
-  const auto foreign = std::ranges::find_if(lines, [dialect](const IniLine& line) {
-    if (absl::StrContains(line.text, '=')) return false;
-    return !dialect->bare_value || !IsOptionWord(BeforeIniComment(line.text));
-  });
-  if (foreign == lines.end()) return dialect;
-  report.Warn({file, foreign->number},
-              absl::StrCat("the line is no setting for ", dialect->program,
-                           ", so the file is read as by Python's configparser"));
-  return nullptr;
+  absl::string_view before;
+  for (const IniLine& line : lines) {
+    if (IsSettingOf(*dialect, line, std::exchange(before, line.text))) continue;
+    report.Warn({file, line.number},
+                absl::StrCat("the line is no setting for ", dialect->program,
+                             ", so the file is read as by Python's configparser"));
+    return nullptr;
+  }
+  return dialect;
 }
 
 }  // namespace

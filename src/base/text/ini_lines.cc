@@ -36,7 +36,8 @@ class IniLineReader {
       if (line.empty()) ++breaks;
       if (line.empty() || IsIniComment(line)) continue;
       const std::size_t indentation = whole.find(line[0]);
-      if (dialect_ == nullptr && indentation > setting_indentation_) {
+      const bool is_deeper = indentation > setting_indentation_;
+      if (dialect_ == nullptr && is_deeper) {
         Continue(line, breaks);
       } else if (line[0] == '[') {
         BeginSection(line);
@@ -44,7 +45,7 @@ class IniLineReader {
         report_.Warn(place_, "the included files are not read; apply them separately");
       } else {
         setting_indentation_ = indentation;
-        AddSetting(whole);
+        AddSetting(whole, is_deeper);
       }
       if (dialect_ == nullptr) WarnOfBackslash(line);
       breaks = 1;
@@ -78,13 +79,13 @@ class IniLineReader {
     folder_ = absl::StrCat(name, "/");
   }
 
-  void AddSetting(absl::string_view line) {
+  void AddSetting(absl::string_view line, bool is_deeper) {
     const int number = place_.line;
     std::string text(line);
     if (dialect_ != nullptr && dialect_->joint) JoinContinuedLines(text);
     if (dialect_ != nullptr && dialect_->collapses_blanks) absl::RemoveExtraAsciiWhitespace(&text);
     absl::StripAsciiWhitespace(&text);
-    if (!text.empty()) lines_.push_back({number, folder_, std::move(text), ""});
+    if (!text.empty()) lines_.push_back({number, folder_, std::move(text), "", is_deeper});
     if (lines_.size() > kIniValuesMax) report_.Error(place_, "too many values; split the file");
   }
 

@@ -14,6 +14,8 @@ struct IniLine {
   std::string folder;    // "section/", or empty before the first section
   std::string text;      // not empty; includes the lines that a backslash joins to it
   std::string indented;  // the indented lines that continue it, each after a line feed
+  // It is indented further than the setting before it, which configparser would continue with it.
+  bool is_deeper = false;
 };
 
 // Without a dialect, indentation continues a line, as in Python's configparser, and the lines that

@@ -54,8 +54,8 @@ TEST(IniTest, ADoubtfulColonIsNamed) {
 }
 
 TEST(IniTest, AnOptionNeedsNoValue) {
-  EXPECT_EQ(Ini("[mysqld]\nport=1\n  skip-a\nskip-b # see: x=y\nmode=\n  skip-c"),
-            "mysqld/mode=|mysqld/port=1|mysqld/skip-a=|mysqld/skip-b=|mysqld/skip-c=|");
+  EXPECT_EQ(Ini("[mysqld]\nport=1\n  skip-a\nskip-b # see: x=y\nmode=\nskip-c"),
+            "mysqld/mode=|mysqld/port=1|mysqld/skip-a=|mysqld/skip-b=|mysqld/skip-c=|!3");
   EXPECT_EQ(Ini("[core]\n\tbare\n\tpager =", ".git/config"), "core/bare=true|core/pager=|");
   EXPECT_THAT(Ini("[s]\nColor"), AllOf(StartsWith("f:2: "), HasSubstr("`name =`")));
   EXPECT_THAT(Ini("[mysqld]\npassword hunter2"),
@@ -65,9 +65,12 @@ TEST(IniTest, AnOptionNeedsNoValue) {
 // Names are printed and stored without masking.
 TEST(IniTest, NoGuessMakesANameOfASecret) {
   EXPECT_EQ(Ini("level:default = info\ntoken:secret="), "level:default=info|token=secret=|!1!2");
+  EXPECT_EQ(Ini("password:secret==", "my.cnf"), "password=secret==|!1!1");
   for (const char* text : {"token:secret1=\ntoken:secret2=", "password =\nsecret"}) {
     EXPECT_THAT(Ini(text), AllOf(StartsWith("f:2: "), Not(HasSubstr("secret"))));
   }
+  EXPECT_THAT(Ini("password =\nsecret", "my.cnf"),
+              AllOf(StartsWith("my.cnf:2: "), Not(HasSubstr("secret"))));
 }
 
 TEST(IniTest, ARepeatedNameGivesAList) {
@@ -96,6 +99,7 @@ TEST(IniTest, ALineThatAnotherProgramWouldJoinOrSeparateIsNamed) {
 TEST(IniTest, AFileForConfigparserKeepsItsKeysUnderAnyName) {
   EXPECT_EQ(Ini("[PHP]\npath: /bin"), "PHP/path=/bin|!2");
   EXPECT_EQ(Ini("[s]\nl =\n  a\n  b", "app.path"), "s/l=\na\nb|!3");
+  EXPECT_EQ(Ini("[mysqld]\nl =\n  a\n  b"), "mysqld/l=\na\nb|!3");
   EXPECT_EQ(Ini("[PHP]\nl =\n  [1,\n  2]"), "PHP/l=\n[1,\n2]|!3");
 }
 
