@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdio>
 #include <iostream>
+#include <map>
 #include <optional>
 #include <utility>
 
@@ -215,9 +216,12 @@ class ApplyCommand {
                                           const KeySource& source) const {
     client::KeyFilter prunes;
     std::string doubtful;
+    std::map<std::string, std::string> former_keys;  // by the key that takes the place of each
     const auto is_numbered = [&](const auto& each) { return MayBeInList(source, each.first); };
-    if (prunes_ || !source.lists.empty() || std::ranges::any_of(source.keys.values, is_numbered)) {
+    if (prunes_ || source.has_implied_lists || !source.lists.empty() ||
+        std::ranges::any_of(source.keys.values, is_numbered)) {
       prunes = [&](const std::string& key) {
+        if (const auto reshaped = ReshapedKey(source, key)) former_keys[*reshaped] = key;
         if (prunes_ || IsInList(source, key)) return true;
         if (doubtful.empty() && MayBeInList(source, key)) doubtful = key;
         return false;
@@ -226,6 +230,7 @@ class ApplyCommand {
     absl::StatusOr<client::ChangePlan> plan =
         client::PlanValues(caller, client::KeyRange::Prefix(source.keys.prefix), source.keys.values,
                            prunes, checks_ ? client::PlanSize::kBatches : review_.size());
+    if (plan.ok()) STELE_TRY(GuardReshaped(*plan, former_keys));
     if (!plan.ok() || prunes_) return plan;
     if (!doubtful.empty()) {
       Warn(text::Quoted(doubtful) +
@@ -238,6 +243,24 @@ class ApplyCommand {
            "--prune deletes it");
     }
     return plan;
+  }
+
+  // Readers of the former key would keep a value that the file no longer has.
+  absl::Status GuardReshaped(const client::ChangePlan& plan,
+                             const std::map<std::string, std::string>& former_keys) const {
+    for (const client::KeyChange& change : plan.changes) {
+      const auto former = former_keys.find(change.key());
+      if (change.before || former == former_keys.end()) continue;
+      const std::string message =
+          absl::StrCat(text::Quoted(former->second), " becomes ", text::Quoted(change.key()),
+                       ", because only a repeated name is a list; change what reads it");
+      if (!prunes_ && !checks_) {
+        return absl::FailedPreconditionError("nothing was changed: " + message +
+                                             ", and then add --prune");
+      }
+      Warn(message);
+    }
+    return absl::OkStatus();
   }
 
   // A terminal is asked about any delete. A script needs --yes only to delete neighbours.

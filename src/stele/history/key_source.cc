@@ -90,6 +90,7 @@ class SourceReader {
     } else if (format == SourceFormat::kToml) {
       AddDocument(text::ParseToml(text_, file_, report_));
     } else if (format == SourceFormat::kIni) {
+      source_.has_implied_lists = true;
       AddDocument(text::ParseIni(text_, file_, report_));
     } else if (format != SourceFormat::kExport) {
       format = ReadDocument(format);

@@ -32,7 +32,8 @@ std::optional<SourceFormat> SourceFormatNamed(const std::string& name);
 
 struct KeySource {
   KeyFile keys;
-  std::set<std::string> lists;  // the folders that hold the items of a list
+  std::set<std::string> lists;     // the folders that hold the items of a list
+  bool has_implied_lists = false;  // repeating a name makes it a list, as in an INI file
   std::vector<std::string> warnings;
 };
 

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/strip.h"
 
 namespace stele::history {
 namespace {
@@ -56,6 +57,15 @@ bool IsInList(const KeySource& source, const std::string& key) {
 bool MayBeInList(const KeySource& source, const std::string& key) {
   return std::ranges::any_of(
       NumbersIn(key), [&](const ListItem& item) { return HasItem(source, item.list + "0"); });
+}
+
+std::optional<std::string> ReshapedKey(const KeySource& source, const std::string& stored) {
+  if (!source.has_implied_lists || IsInList(source, stored)) return std::nullopt;
+  std::string key = source.lists.contains(stored + "/")
+                        ? stored + "/0"
+                        : std::string(absl::StripSuffix(stored, "/0"));
+  if (!source.keys.values.contains(key)) return std::nullopt;
+  return key;
 }
 
 std::vector<std::string> SpareAddedFields(const KeySource& source,

@@ -206,6 +206,18 @@ class FormatTest(BulkCase):
         self.apply_text("l=", "--format=properties")
         self.assertEqual(self.values("/c/"), {b"/c/l": b""})
 
+    def test_an_ini_name_does_not_change_its_keys_unnoticed(self):
+        one, two = {b"/c/e": b"a"}, {b"/c/e/0": b"a", b"/c/e/1": b"b"}
+        self.apply_text("e=a", "--format=ini")
+        for text, before, after in (("e=a\ne=b", one, two), ("e=a", two, one)):
+            self.assertIn("then add --prune", self.apply_text(text, "--format=ini", code=1))
+            self.assertEqual(self.values("/c/"), before)
+            self.assertIn("becomes", self.apply_text(text, "--format=ini", "--prune"))
+            self.assertEqual(self.values("/c/"), after)
+        self.put("/c/e/0", "of another writer")
+        self.assertNotIn("becomes", self.apply_text("e=b", "--format=ini"))
+        self.assertEqual(self.values("/c/"), {b"/c/e": b"b", b"/c/e/0": b"of another writer"})
+
     def test_an_export_warns_of_numbered_keys_that_it_lacks(self):
         self.apply_text("l: [{n: b}]")
         exported = self.stele("export", "--prefix", "/c/")
