@@ -20,6 +20,21 @@ IS_LONG = float(os.environ.get("STELE_PROCESS_SCALE", 1)) >= 1
 LIFETIME_S, RENEWALS = (20, 5) if IS_LONG else (10, 1)
 
 
+def copy_between_renewals(files, copy):
+    """etcdctl fails if a renewal falls between its reads of the certificate and of the key.
+
+    The key is the same before and after this reads the certificate, so the two must match.
+    """
+    copy.mkdir()
+    key = None
+    while key != (latest := (files / "client.key").read_text()):
+        key = latest
+        for name in "client.crt", "ca.crt", "env":
+            (copy / name).write_text((files / name).read_text().replace(str(files), str(copy)))
+    (copy / "client.key").write_text(key)
+    return copy
+
+
 class RenewalTest(SecureClientsTest):
     def test_no_request_fails(self):
         members = self.cluster(3, f"--cert-lifetime={LIFETIME_S}s")
@@ -37,6 +52,8 @@ class RenewalTest(SecureClientsTest):
         def request(number):
             # Each is a new connection, with a new handshake.
             program, files = clients[number % len(clients)]
+            if program == "etcdctl":
+                files = copy_between_renewals(files, self.root / f"files-{number}")
             return self.run_client(program, "put", "/stele/fleet/test", number, files=files)
 
         def renewals():
