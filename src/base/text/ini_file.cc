@@ -46,6 +46,8 @@ class IniTree {
     for (const IniLine& line : lines) {
       if (!report_.status().ok()) break;
       place_.line = line.number;
+      if (line.is_deeper) Warn("the line is indented, but is stored as a setting of its own");
+      section_ = line.section;
       const std::size_t separator = SeparatorOf(line);
       if (separator == kNowhere) {
         AddOption(line);
@@ -90,7 +92,6 @@ class IniTree {
                            "expected `[section]` or `name = value`; write `name =` for an empty "
                            "value, and begin a comment with ; or #");
     }
-    if (line.is_deeper) Warn("the line is indented, but is stored as a setting of its own");
     Add(line.folder + name, std::string(dialect_->bare_value.value_or("")));
   }
 
@@ -134,6 +135,11 @@ class IniTree {
   }
 
   void Repeat(Node& first, Node next) {
+    if (first.line < section_) {
+      report_.Error(place_,
+                    absl::StrCat("the section and the name repeat those of line ", first.line,
+                                 "; give each section its own name, or join them"));
+    }
     if (first.kind == Node::Kind::kScalar) {
       Warn(absl::StrCat("the name repeats that in line ", first.line,
                         ", so its values are stored as a list; if only the last one counts, "
@@ -146,6 +152,7 @@ class IniTree {
   Location place_;
   const IniDialect* const dialect_;
   Report& report_;
+  int section_ = 0;           // of the current line
   bool uses_colons_ = false;  // some line is `name: value`
   Node map_ = {Node::Kind::kMap};
   std::map<std::string, std::size_t> positions_;  // among the children of `map_`
@@ -156,13 +163,14 @@ class IniTree {
 bool IsSettingOf(const IniDialect& dialect, const IniLine& line, absl::string_view before) {
   const absl::string_view name =
       BeforeIniComment(absl::string_view(line.text).substr(0, line.text.find('=')));
+  const bool follows_empty = absl::EndsWith(before, "=");
+  if (follows_empty && line.is_deeper) return false;
   if (absl::StrContains(line.text, '=')) {
     return dialect.has_colons_in_names || !absl::StrContains(name, ':');
   }
-  // A word below `name =` can be its value, and a password must not become a name.
-  const bool may_be_value =
-      absl::EndsWith(before, "=") && (line.is_deeper || absl::StrContains(before, "password"));
-  return dialect.bare_value && IsOptionWord(name) && !may_be_value;
+  // A word below `password =` can be its value, which must not become a name.
+  return dialect.bare_value && IsOptionWord(name) &&
+         !(follows_empty && absl::StrContains(before, "password"));
 }
 
 // The dialect that the file suggests, unless a line shows that it is for configparser after all.

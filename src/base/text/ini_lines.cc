@@ -76,6 +76,7 @@ class IniLineReader {
                     "expected `[section]` alone in the line, with a name of at most 256 bytes");
     }
     if (name == "DEFAULT") report_.Warn(place_, "the other sections do not inherit from [DEFAULT]");
+    section_ = place_.line;
     folder_ = absl::StrCat(name, "/");
   }
 
@@ -85,7 +86,8 @@ class IniLineReader {
     if (dialect_ != nullptr && dialect_->joint) JoinContinuedLines(text);
     if (dialect_ != nullptr && dialect_->collapses_blanks) absl::RemoveExtraAsciiWhitespace(&text);
     absl::StripAsciiWhitespace(&text);
-    if (!text.empty()) lines_.push_back({number, folder_, std::move(text), "", is_deeper});
+    if (!text.empty())
+      lines_.push_back({number, section_, folder_, std::move(text), "", is_deeper});
     if (lines_.size() > kIniValuesMax) report_.Error(place_, "too many values; split the file");
   }
 
@@ -123,6 +125,7 @@ class IniLineReader {
   Location place_;
   const IniDialect* const dialect_;
   Report& report_;
+  int section_ = 0;
   std::string folder_;
   std::size_t setting_indentation_ = std::string::npos;  // of the line that the next could continue
   std::vector<IniLine> lines_;

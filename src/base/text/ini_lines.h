@@ -11,6 +11,7 @@ namespace stele::text {
 
 struct IniLine {
   int number = 0;
+  int section = 0;       // the number of the line that began it
   std::string folder;    // "section/", or empty before the first section
   std::string text;      // not empty; includes the lines that a backslash joins to it
   std::string indented;  // the indented lines that continue it, each after a line feed

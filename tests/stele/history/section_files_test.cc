@@ -74,12 +74,18 @@ TEST(IniTest, NoGuessMakesANameOfASecret) {
 }
 
 TEST(IniTest, ARepeatedNameGivesAList) {
-  const std::string text = "[s]\ne=a\nx=1\n[t]\ne=z\n[s]\ne=\ne=c";
-  EXPECT_EQ(Ini(text), "s/e/0=a|s/e/1=|s/e/2=c|s/x=1|t/e=z|!7");
+  const std::string text = "[s]\ne=a\ne=\ny=2\ne=c\n[t]\ne=z\n[s]\nx=1";
+  EXPECT_EQ(Ini(text), "s/e/0=a|s/e/1=|s/e/2=c|s/x=1|s/y=2|t/e=z|!3");
   const absl::StatusOr<KeySource> source = ParseKeySource(text, "f", "/", SourceFormat::kIni);
   ASSERT_TRUE(source.ok());
   EXPECT_TRUE(source->lists.contains("/s/e/"));
   EXPECT_EQ(Ini("max_size=1\nMax-Size=2"), "Max-Size=2|max_size=1|!2");
+}
+
+// Their lists would not line up if one section lacks a name.
+TEST(IniTest, SectionsOfOneNameAreNotMergedIntoLists) {
+  EXPECT_THAT(Ini("[Route]\nGateway=a\n[Route]\nDestination=d\nGateway=b"),
+              AllOf(StartsWith("f:5: "), HasSubstr("section")));
 }
 
 TEST(IniTest, ABackslashJoinsLinesAsInTheProgram) {
@@ -100,6 +106,8 @@ TEST(IniTest, AFileForConfigparserKeepsItsKeysUnderAnyName) {
   EXPECT_EQ(Ini("[PHP]\npath: /bin"), "PHP/path=/bin|!2");
   EXPECT_EQ(Ini("[s]\nl =\n  a\n  b", "app.path"), "s/l=\na\nb|!3");
   EXPECT_EQ(Ini("[mysqld]\nl =\n  a\n  b"), "mysqld/l=\na\nb|!3");
+  EXPECT_EQ(Ini("env =\n  A=1", "my.ini"), "env=\nA=1|!2!2");
+  EXPECT_EQ(Ini("env = A=1\n  B=2", "my.ini"), "B=2|env=A=1|!2");
   EXPECT_EQ(Ini("[PHP]\nl =\n  [1,\n  2]"), "PHP/l=\n[1,\n2]|!3");
 }
 
