@@ -153,7 +153,7 @@ class Transcript:
         """Forgets all keys, in the same number of revisions on both sides."""
         self.both("del", "", "--prefix")
 
-    def stream_both(self, words, stdin=None, meanwhile=None):
+    def stream_both(self, words, stdin=None, meanwhile=None, compared=bytes):
         """Both programs, running until their outputs agree; answers the output."""
         processes, files = [], []
         try:
@@ -168,7 +168,7 @@ class Transcript:
             deadline = time.monotonic() + STREAM_SECONDS_MAX
             theirs, ours = b"", b"?"
             while time.monotonic() < deadline:
-                theirs, ours = (side.normal(os.pread(file.fileno(), 1 << 20, 0))
+                theirs, ours = (compared(side.normal(os.pread(file.fileno(), 1 << 20, 0)))
                                 for side, file in zip((self.theirs, self.ours), files))
                 if theirs and theirs == ours:
                     if meanwhile is None:

@@ -245,7 +245,12 @@ class Basics(Transcript):
         def revoke():
             self.both("lease", "revoke", lease)
 
-        out = self.stream_both(["lease", "keep-alive", lease], meanwhile=revoke)
+        def distinct_lines(out):
+            """The number of renewals depends on when each side's lease is revoked."""
+            return b"".join(dict.fromkeys(out.splitlines(keepends=True)))
+
+        out = self.stream_both(["lease", "keep-alive", lease], meanwhile=revoke,
+                               compared=distinct_lines)
         self.assertTrue(out.endswith(b"expired or revoked.\n"), out)
 
 
