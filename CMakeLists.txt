@@ -1,4 +1,13 @@
-cmake_minimum_required(VERSION 3.25)
+# The client library becomes part of other projects, so it also builds with the tools of Debian 12.
+if(STELE_CLIENT_ONLY OR NOT CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR)
+  set(STELE_CLIENT_ONLY ON)
+  cmake_minimum_required(VERSION 3.25...4.4)
+  set(CMAKE_CXX_STANDARD 20)
+else()
+  cmake_minimum_required(VERSION 4.4)
+  set(CMAKE_CXX_STANDARD 23)
+  set(CMAKE_C_STANDARD 23)
+endif()
 
 # The version of the programs and of all packages is that of the newest entry in debian/changelog.
 file(STRINGS debian/changelog newest_entry LIMIT_COUNT 1)
@@ -6,7 +15,14 @@ string(REGEX MATCH "[0-9]+\\.[0-9]+\\.[0-9]+" version "${newest_entry}")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS debian/changelog)
 project(stele VERSION ${version} LANGUAGES CXX C)
 
-set(CMAKE_CXX_STANDARD 20)
+if(NOT STELE_CLIENT_ONLY AND CMAKE_CXX_COMPILER_ID STREQUAL GNU AND
+   CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
+  message(FATAL_ERROR "Stele needs GCC 16 or later, and ${CMAKE_CXX_COMPILER} is version "
+    "${CMAKE_CXX_COMPILER_VERSION}. Set CC and CXX to GCC 16 (docs/testing/building.md), and "
+    "configure a new build directory.")
+endif()
+
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
@@ -26,8 +42,6 @@ if(PROJECT_IS_TOP_LEVEL)
   if(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CXX_FLAGS MATCHES "(^| )-O")
     string(STRIP "-O2 -g1 ${CMAKE_CXX_FLAGS}" CMAKE_CXX_FLAGS)
   endif()
-else()
-  set(STELE_CLIENT_ONLY ON)
 endif()
 
 # Debian's gRPC library is not instrumented, so the thread sanitizer sees false races in whatever
@@ -37,6 +51,7 @@ if(STELE_SANITIZE STREQUAL "thread")
 endif()
 
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
+include(SteleToolchain)
 include(SteleBuildTime)
 include(SteleQuickBuild)
 include(SteleOptions)

@@ -54,7 +54,7 @@ function(stele_optimize level)
   if(CMAKE_CXX_FLAGS MATCHES "-O2" OR (STELE_SANITIZE AND NOT STELE_FUZZ AND level EQUAL 0))
     foreach(target ${ARG_UNPARSED_ARGUMENTS})
       target_compile_options(${target} PRIVATE -O${level})
-      # -O2 implies these in newer compilers, and all users of its precompiled header need them.
+      # -O2 implies these since g++ 13, and all users of its precompiled header need them.
       if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13
          AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64 AND level GREATER 0)
         target_compile_options(${target} PRIVATE -munroll-only-small-loops -mvzeroupper)

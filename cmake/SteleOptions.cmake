@@ -1,7 +1,8 @@
-# CI runs the quick build with g++ 12. Other builds have warnings that we have not seen, which must
+# CI runs the quick build on Debian 12. Other builds have warnings that we have not seen, which must
 # not stop them.
+cmake_host_system_information(RESULT distribution QUERY DISTRIB_VERSION_CODENAME)
 set(is_like_ci OFF)
-if(STELE_IS_QUICK AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
+if(STELE_IS_QUICK AND distribution STREQUAL bookworm)
   set(is_like_ci ON)
 endif()
 option(STELE_WERROR "Treat compiler warnings as errors" ${is_like_ci})
@@ -16,13 +17,11 @@ target_compile_definitions(stele_options INTERFACE _GLIBCXX_ASSERTIONS
   $<$<BOOL:${STELE_PLANTED_BUGS}>:STELE_PLANTED_BUGS>
   $<$<BOOL:${STELE_SLOW_CHECKS}>:STELE_SLOW_CHECKS>)
 
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+# Debian's Abseil includes <ciso646>, which has a #warning since GCC 15.
+target_compile_options(stele_options INTERFACE -Wno-cpp)
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
   # False positives of g++ 12's optimiser inside the standard library (PR 105329, 105651, 109849).
   target_compile_options(stele_options INTERFACE -Wno-restrict -Wno-stringop-overflow)
-  if(STELE_SANITIZE STREQUAL "thread")
-    # More of them in std::string, which the other presets do not have.
-    target_compile_options(stele_options INTERFACE -Wno-array-bounds -Wno-stringop-overread)
-  endif()
 endif()
 
 if(STELE_FUZZ)

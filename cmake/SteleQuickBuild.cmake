@@ -6,18 +6,15 @@ if(NOT STELE_QUICK_BUILD OR STELE_CLIENT_ONLY)
   return()
 endif()
 
-# One program holds objects of both compilers, which is tested only for the pairs of Debian 12 and 13.
-string(REGEX MATCH "^[0-9]+" gcc_version ${CMAKE_CXX_COMPILER_VERSION})
-set(clang_for_gcc_12 clang++-14)
-set(clang_for_gcc_14 clang++-19)
-set(STELE_COLD_COMPILER ${clang_for_gcc_${gcc_version}})
+# One program holds objects of both compilers, which is tested only for this pair.
+set(STELE_COLD_COMPILER clang++-22)
 find_program(CLANG_PROGRAM NAMES ${STELE_COLD_COMPILER})
 find_program(CCACHE_PROGRAM ccache)
 find_program(MOLD_PROGRAM mold)
 if(NOT (CCACHE_PROGRAM AND CLANG_PROGRAM AND MOLD_PROGRAM AND STELE_UNITY) OR STELE_SANITIZE OR
-   NOT "${CMAKE_CXX_COMPILER_ID} ${CMAKE_SYSTEM_PROCESSOR}" STREQUAL "GNU x86_64")
-  message(STATUS "A full build: the quick one needs g++ 12 with clang 14 or g++ 14 with clang 19, "
-                 "and ccache and mold, on amd64")
+   NOT "${CMAKE_SYSTEM_PROCESSOR} ${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}"
+       MATCHES "^x86_64 GNU 16\\.")
+  message(STATUS "A full build: the quick one needs g++ 16, clang 22, ccache and mold, on amd64")
   return()
 endif()
 
@@ -123,7 +120,7 @@ function(stele_finish_quick_build)
     get_target_property(is_cold ${target} STELE_COLD)
     if(is_cold)
       set_target_properties(${target} PROPERTIES
-        CXX_COMPILER_LAUNCHER "${STELE_QUICK_DIR}/compile;${STELE_COLD_COMPILER}"
+        CXX_COMPILER_LAUNCHER "${STELE_QUICK_DIR}/compile;${STELE_COLD_COMPILER};${STELE_GCC_FOR_CLANG}"
         ARCHIVE_OUTPUT_DIRECTORY ${CMAKE_ARCHIVE_OUTPUT_DIRECTORY}/cold)
     endif()
     stele_origin(origin ${target})

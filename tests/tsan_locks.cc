@@ -1,11 +1,10 @@
 // Tells the thread sanitizer about the agent's locks that it cannot see, mainly Abseil's, which
 // Debian builds without it. Each function replaces that of a shared library.
 #include <dlfcn.h>
-#include <pthread.h>
 
 #include "absl/synchronization/mutex.h"
 #include "absl/synchronization/notification.h"
-#include "absl/time/clock.h"
+#include "absl/time/time.h"
 
 namespace {
 
@@ -28,16 +27,6 @@ void NoteRelease(const void* address) asm("__tsan_release");
 const char* AgentSuppressions() asm("__tsan_default_suppressions");
 const char* AgentSuppressions() {
   return "race:libssl.so\nrace:libcrypto.so\nrace:libabsl_status.so\nrace:libabsl_time_zone.so\n";
-}
-
-// For std::timed_mutex. The sanitizer of g++ 12 knows only the older function.
-extern "C" int pthread_mutex_clocklock(pthread_mutex_t* mutex, clockid_t clockid,
-                                       const timespec* abstime) noexcept {
-  timespec now{};
-  clock_gettime(clockid, &now);
-  const timespec deadline = absl::ToTimespec(absl::Now() + absl::DurationFromTimespec(*abstime) -
-                                             absl::DurationFromTimespec(now));
-  return pthread_mutex_timedlock(mutex, &deadline);
 }
 
 namespace absl {

@@ -27,6 +27,8 @@ jobs:
           path: ~/.cache
           key: ci-${{ github.sha }}
           restore-keys: ci-
+      - uses: mamba-org/setup-micromamba@v2
+      - run: tools/dev/install_toolchain /opt/toolchain && echo /opt/toolchain/bin >>"$GITHUB_PATH"
       - run: ./dev lint --new
       - run: ./dev test
       - run: ./dev test --long extended

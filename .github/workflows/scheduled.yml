@@ -64,4 +64,5 @@ jobs:
         with:
           fetch-depth: 0
       - uses: mamba-org/setup-micromamba@v2
+      - run: tools/dev/install_toolchain /opt/toolchain && echo /opt/toolchain/bin >>"$GITHUB_PATH"
       - run: ./dev ${{ matrix.command }}

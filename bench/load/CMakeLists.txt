@@ -18,4 +18,4 @@ stele_unity_group(api_servers.cc node_traffic.cc nodes_run.cc)
 
 add_executable(stele-bench main.cc)
 target_link_libraries(stele-bench PRIVATE stele_load)
-install(TARGETS stele-bench COMPONENT client)
+stele_install_program(stele-bench COMPONENT client)

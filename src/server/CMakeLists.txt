@@ -32,4 +32,4 @@ if(NOT STELE_SANITIZE)
   # Blocks that one thread takes and another gives back cost glibc's allocator a fifth of a put.
   target_link_libraries(steled PRIVATE ${JEMALLOC_LIBRARY})
 endif()
-install(TARGETS steled COMPONENT server)
+stele_install_program(steled COMPONENT server)

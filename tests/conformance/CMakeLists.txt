@@ -52,7 +52,7 @@ stele_optimize(0 stele-conformance)
 target_link_libraries(stele-conformance PRIVATE stele_test_paths)
 target_link_libraries(stele-conformance PRIVATE stele_conformance_parts CLI11::CLI11)
 
-install(TARGETS stele-conformance COMPONENT client)
+stele_install_program(stele-conformance COMPONENT client)
 install(DIRECTORY cases DESTINATION share/stele/conformance COMPONENT client)
 
 stele_test(stele_conformance_cases_test

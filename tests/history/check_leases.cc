@@ -1,5 +1,6 @@
 // Leases: what the answers promised about time, against when the cluster removed them.
 #include <algorithm>
+#include <cstdint>
 #include <string>
 #include <string_view>
 

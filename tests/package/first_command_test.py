@@ -5,7 +5,7 @@ Nothing in that root blocks service starts. The test fails if either command ena
 service, or leaves a port open. All packages are downloaded first, and the root then runs with a
 loopback interface only. It shares this machine's ccache directory and builds only the programs.
 
-Needs root, systemd-container and about 5 GB of memory. Not part of `./dev test`.
+Needs root, systemd-container, micromamba and about 5 GB of memory. Not part of `./dev test`.
 """
 
 import argparse
@@ -23,16 +23,17 @@ from debian_root import BootedRoot, make_base  # noqa: E402
 
 # Kept between runs: the base system and the downloaded packages.
 BASE = SOURCE / "build/packages/base.tar"
+TOOLCHAIN = SOURCE / "build/toolchain"
 TREE = "/srv/stele"
 CCACHE = "/srv/ccache"
 BUILD_TIMEOUT_S = 3600
-CMAKE_WRAPPER = """#!/bin/sh
-[ "$1" = --build ] || exec /usr/bin/cmake "$@"
+CMAKE_WRAPPER = f"""#!/bin/sh
+[ "$1" = --build ] || exec {TOOLCHAIN}/bin/cmake "$@"
 if [ -d /srv/host_include ]; then
   diff -rq --no-dereference /srv/host_include /usr/include | grep '^Files ' |
     cut -d ' ' -f 2,4 | xargs -r -n 2 cp -p
 fi
-exec /usr/bin/cmake "$@" --target steled stele
+exec {TOOLCHAIN}/bin/cmake "$@" --target steled stele
 """
 
 
@@ -42,7 +43,7 @@ def step(text):
 
 def bind(source, root, target):
     mount_point = root.path / target.lstrip("/")
-    mount_point.mkdir()
+    mount_point.mkdir(parents=True)
     subprocess.run(["mount", "--bind", source, mount_point], check=True)
 
 
@@ -118,7 +119,8 @@ def in_tree(root, command):
     locale = [f"{name}={value}" for name, value in os.environ.items()
               if name == "LANG" or name.startswith("LC_")]
     return root.run("env", "--unset=LC_ALL", *locale, "HOME=/root", f"CCACHE_DIR={CCACHE}",
-                    "sh", "-c", f"cd {TREE} && PATH=/usr/local/bin:$PATH && {command}",
+                    "sh", "-c",
+                    f"cd {TREE} && PATH=/usr/local/bin:{TOOLCHAIN}/bin:$PATH && {command}",
                     timeout=BUILD_TIMEOUT_S)
 
 
@@ -127,6 +129,7 @@ def run_inside(arguments):
     step("downloading the packages")
     make_local_mirror(root)
     copy_source(root)
+    bind(TOOLCHAIN, root, str(TOOLCHAIN))
     shorten_builds(root, arguments.host_headers)
     assert not (root.path / "usr/sbin/policy-rc.d").exists()
     root.boot()
@@ -163,6 +166,7 @@ def main():
         return run_inside(arguments)
     if os.geteuid() != 0 or not all(map(shutil.which, ["systemd-nspawn", "mmdebstrap", "ccache"])):
         return "Run this as root, after `apt-get install systemd-container mmdebstrap ccache`."
+    subprocess.run([SOURCE / "tools/dev/install_toolchain", TOOLCHAIN], check=True)
     step("making a clean Debian")
     BASE.parent.mkdir(parents=True, exist_ok=True)
     make_base(BASE)

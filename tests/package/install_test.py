@@ -49,6 +49,13 @@ class FilesTest(InstalledCase):
         check_round_trip(self.prefix / "bin/stele", f"--endpoints={self.start_server()}",
                          "--command-timeout=60s", "--dial-timeout=60s", cwd=self.scratch)
 
+    def test_programs_need_no_newer_libstdcxx_than_debians(self):
+        for program in (self.prefix / "bin").iterdir():
+            needs = run("readelf", "--dynamic", "--version-info", program)
+            self.assertIn("libc.so.6", needs)
+            if not re.search(r"lib[at]san", needs):
+                self.assertNotRegex(needs, r"libstdc\+\+|RUNPATH|GCC_1[3-9]", program)
+
     def test_headers_include_only_installed_headers(self):
         include = self.prefix / "include/stele"
         included = {name for header in include.rglob("*.h") for name in re.findall(
@@ -68,11 +75,11 @@ class FilesTest(InstalledCase):
 
 
 class ProjectsTest(InstalledCase):
-    def check_consumer(self, name, *options):
+    def check_consumer(self, name, *options, cmake="cmake"):
         project = shutil.copytree(SOURCE / "tests/package/consumer", self.scratch / name)
-        run("cmake", "-B", "build", *without(TEST_LIBRARIES + SERVER_LIBRARIES), *options,
+        run(cmake, "-B", "build", *without(TEST_LIBRARIES + SERVER_LIBRARIES), *options,
             cwd=project)
-        run("cmake", "--build", "build", cwd=project, timeout=1200)
+        run(cmake, "--build", "build", cwd=project, timeout=1200)
         endpoint = self.start_server()
         for program in "consumer", "consumer_with_old_names":
             self.assertEqual(run(project / "build" / program, endpoint), "watch hello\nget hello\n")
@@ -81,7 +88,7 @@ class ProjectsTest(InstalledCase):
     def test_find_package(self):
         self.check_consumer("found", f"-DCMAKE_PREFIX_PATH={self.prefix}")
 
-    def test_fetch_content(self):
+    def test_fetch_content_with_debians_tools(self):
         # A repository of the files as they are now, committed or not.
         repository = self.scratch / "stele.git"
         run("git", "init", "--bare", "--initial-branch=main", repository)
@@ -89,7 +96,8 @@ class ProjectsTest(InstalledCase):
                "-c", "user.email=test@example.org", "-c", "commit.gpgsign=false"]
         run(*git, "add", "--all", cwd=SOURCE)
         run(*git, "commit", "--no-verify", "--message=Snapshot", cwd=SOURCE)
-        build = self.check_consumer("fetched", f"-DSTELE_GIT_URL=file://{repository}")
+        build = self.check_consumer("fetched", f"-DSTELE_GIT_URL=file://{repository}",
+                                    "-DCMAKE_CXX_COMPILER=/usr/bin/g++", cmake="/usr/bin/cmake")
         self.assertEqual(sorted(each.stem for each in build.rglob("libstele_*.a")),
                          ["libstele_base", "libstele_client", "libstele_grpc_stubs",
                           "libstele_proto"])

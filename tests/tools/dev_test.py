@@ -26,7 +26,9 @@ FAKES = {
     "dpkg-query": '[ "$1 $2" != "-L sshd" ] || echo /lib/systemd/system/ssh.service',
     "dpkg-deb": "",
     "sudo": 'case $1 in -n) exit 1;; -v) exit 0;; esac; exec "$@"',
-    "cmake": '[ "$1" = --preset ] || { echo "$NINJA_SAYS"; exit "${NINJA_CODE:-0}"; }\n'
+    "c++": 'echo "${GCC_SAYS:-16.2.0}"',
+    "cmake": '[ "$1" != --version ] || exec echo "cmake version ${CMAKE_SAYS:-4.4.0}"\n'
+             '[ "$1" = --preset ] || { echo "$NINJA_SAYS"; exit "${NINJA_CODE:-0}"; }\n'
              'touch build/release/build.ninja\n'
              'echo "STELE_PROGRAMS_ONLY:BOOL=${3#*=}" > build/release/CMakeCache.txt',
     "ninja": 'echo "$NINJA_SAYS"',
@@ -104,10 +106,20 @@ class DevTest(unittest.TestCase):
         done = self.up()
         self.assertEqual(done.returncode, 0, done.stderr)
         installed = self.apt_packages("install")
-        self.assertLessEqual({"g++", "clang", "cmake", "librocksdb-dev"}, installed)
-        for_tests = {"libgtest-dev", "libbenchmark-dev", "clang-tidy", "python3", "etcd-client"}
+        self.assertLessEqual({"g++", "clang-22", "librocksdb-dev"}, installed)
+        for_tests = {"libgtest-dev", "libbenchmark-dev", "clang-tidy-22", "python3", "etcd-client"}
         self.assertEqual(installed & (WITH_SERVICES | for_tests), set())
         self.assertEqual(self.apt_packages("download"), set())
+
+    def test_an_older_toolchain_stops_up_before_it_installs(self):
+        for says, message in [
+                ({"GCC_SAYS": "12"}, "needs GCC 16 or later, but c++ is version 12."),
+                ({"CXX": "g++-0"}, "needs GCC 16 or later, but g++-0 is missing."),
+                ({"CMAKE_SAYS": "3.31.6"}, "needs CMake 4.4 or later, but cmake is version 3.31")]:
+            done = self.up(**says)
+            self.assertEqual((done.returncode, self.calls("apt-get")), (1, []))
+            self.assertIn(message, done.stderr)
+        self.assertEqual(self.up(GCC_SAYS="17", CMAKE_SAYS="4.10.1").returncode, 0)
 
     def test_up_shows_the_time_that_remains_and_a_failed_build(self):
         done = self.up(NINJA_CODE="1", NINJA_SAYS=(

@@ -27,10 +27,21 @@ check_distribution() {
   esac
 }
 
+# require_version NAME VERSION COMMAND...: fails unless the command prints this version or a later one.
+require_version() {
+  local found
+  found=$("${@:3}" 2>/dev/null | grep -oE '[0-9]+(\.[0-9]+)*' | sed -n 1p) || true
+  printf '%s\n' "$2" "$found" | sort --version-sort --check=quiet ||
+    fail "Stele needs $1 $2 or later, but $3 is ${found:+version }${found:-missing}. Install it and" \
+      "put it first in PATH; see \"The toolchain\" in docs/testing/building.md"
+}
+
 # install_listed FILE...: installs what is missing of the packages in these lists.
 install_listed() {
   [[ -z ${STELE_SKIP_BOOTSTRAP:-} ]] || return 0
   check_distribution "$@"
+  require_version GCC 16 "${CXX:-c++}" -dumpversion
+  require_version CMake 4.4 cmake --version
   local packages
   mapfile -t packages < <(listed_packages "$@")
   mapfile -t packages < <(local_names "${packages[@]}")
@@ -39,8 +50,7 @@ install_listed() {
 
 bootstrap() { install_listed packages.txt tools/packages-test.txt; }
 
-# Debian's npm conflicts with other vendors' packages of Node.js, which include their own.
-install_npm() { command -v npm >/dev/null || tools/dev/install_packages npm; }
+require_node() { require_version Node.js 26 node --version; }
 
 bootstrap_with_references() {
   bootstrap

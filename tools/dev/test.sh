@@ -27,7 +27,7 @@ extended_tests() { echo "^($(alternatives extended_tests))"; }
 bootstrap_long_tests() {
   [[ -z ${STELE_SKIP_BOOTSTRAP:-} ]] || return 0
   install_listed tools/packages-long.txt
-  install_npm
+  require_node
   tools/references/prepare_long_tests "$@"
 }
 

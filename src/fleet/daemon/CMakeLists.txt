@@ -9,4 +9,4 @@ target_link_libraries(stele-agent PRIVATE stele_command stele_fleet_dns stele_fl
 add_dependencies(stele-agent stele-fence)
 stele_unity(stele-agent)
 stele_optimize(1 COLD stele-agent)
-install(TARGETS stele-agent COMPONENT agent)
+stele_install_program(stele-agent COMPONENT agent)

@@ -2,6 +2,7 @@
 // answer Unimplemented with a text that says so; a test compares the rows with the descriptors.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <utility>

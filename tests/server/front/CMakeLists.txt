@@ -27,6 +27,6 @@ add_test(NAME front_interop.etcdctl
 set_tests_properties(front_interop.python_grpc front_interop.etcdctl PROPERTIES
   TIMEOUT 120
   ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/process/harness/python")
-# Debian's npm pulls in hundreds of packages, so only `./dev test --long` installs it.
+# Only `./dev test --long` requires Node.js.
 stele_add_test(front_interop.grpc_js TIMEOUT 240 LABELS npm
   COMMAND ${interop}/grpc_js_test.sh $<TARGET_FILE:front_test_server> ${CMAKE_CURRENT_BINARY_DIR}/grpc_js)

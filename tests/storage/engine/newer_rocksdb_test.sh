@@ -18,7 +18,7 @@ mapfile -t files < <(grep -rlE --include='*.cc' \
 code=0
 for file in "${files[@]}"; do
   echo "$file"
-  "$1" -std=c++20 -fsyntax-only -Wall -Wextra -Werror -I. \
+  "$1" -std=c++23 -fsyntax-only -Wall -Wextra -Werror -Wno-cpp -I. \
     -DSPDLOG_COMPILED_LIB -DSPDLOG_FMT_EXTERNAL \
     -isystem "$HEADERS" -isystem "$2/gen" "$file" || code=1
 done

@@ -12,7 +12,7 @@ fi
 mkdir -p "$directory"
 if [ ! -d "$directory/node_modules/@grpc/grpc-js" ]; then
   if ! timeout 80 npm install --prefix "$directory" --no-audit --no-fund --loglevel=error \
-      @grpc/grpc-js@1.9; then
+      @grpc/grpc-js@1.14; then
     echo "grpc-js could not be installed from npm: this test needs the network" >&2
     exit 1
   fi

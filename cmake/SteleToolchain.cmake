@@ -1,0 +1,35 @@
+# What follows from building with a newer GCC than the system's own.
+
+# The option that makes clang use the standard library of that GCC.
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+  set(gcc ${CMAKE_CXX_COMPILER})
+else()
+  set(gcc g++)
+endif()
+execute_process(COMMAND ${gcc} -print-libgcc-file-name OUTPUT_VARIABLE libgcc)
+cmake_path(GET libgcc PARENT_PATH gcc_directory)
+cmake_path(NORMAL_PATH gcc_directory)
+set(STELE_GCC_FOR_CLANG --gcc-install-dir=${gcc_directory})
+
+# The installed programs contain libstdc++, because the hosts that run them have an older one.
+# Debian's C++ libraries still load that one. The programs export the symbols of their copy, so that
+# all code in the process uses the same locales, streams and exception state.
+set(STELE_RUNTIME_OPTIONS)
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND NOT STELE_SANITIZE AND NOT STELE_CLIENT_ONLY)
+  block(PROPAGATE STELE_RUNTIME_OPTIONS)
+    execute_process(COMMAND ${gcc} -print-file-name=libstdc++.so
+      OUTPUT_VARIABLE library OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+    execute_process(COMMAND ${CMAKE_NM} --dynamic --defined-only --just-symbols ${library}
+      OUTPUT_VARIABLE symbols COMMAND_ERROR_IS_FATAL ANY)
+    string(REGEX MATCHALL "\n_[A-Za-z0-9_]+" symbols "\n${symbols}")
+    set(exports ${PROJECT_BINARY_DIR}/gen/runtime_symbols.txt)
+    file(CONFIGURE OUTPUT ${exports} CONTENT "{${symbols};\n};\n")
+    set(STELE_RUNTIME_OPTIONS -static-libstdc++ LINKER:--dynamic-list=${exports})
+  endblock()
+endif()
+
+# stele_install_program(TARGET COMPONENT name)
+function(stele_install_program target)
+  target_link_options(${target} PRIVATE ${STELE_RUNTIME_OPTIONS})
+  install(TARGETS ${target} ${ARGN})
+endfunction()
