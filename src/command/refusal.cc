@@ -22,7 +22,7 @@ constexpr char kNeedsRoot[] = "this needs a user with the root role";
 std::string NewRoleFor(const DeniedUser& user) {
   for (int number = 1;; ++number) {
     std::string role = absl::StrCat(user.name, "-grant-", number);
-    if (std::ranges::count(user.roles, role) == 0) return role;
+    if (!std::ranges::contains(user.roles, role)) return role;
   }
 }
 

@@ -106,7 +106,7 @@ bool MayUseReservedBlocks(const Credentials& process, const std::string& mount_o
   }
   return !process.is_in_user_namespace &&
          (process.has_cap_sys_resource || process.user == user ||
-          (group != 0 && std::ranges::count(process.groups, group) > 0));
+          (group != 0 && std::ranges::contains(process.groups, group)));
 }
 
 std::uint64_t AvailableBytes(const std::string& path, const struct statvfs& disk) {

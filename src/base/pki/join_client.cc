@@ -124,7 +124,7 @@ absl::StatusOr<Renewal> RenewClient(const JoinTransport& transport,
                                     std::vector<std::string> members, const ClientFiles& files,
                                     const RenewalOptions& options) {
   for (std::string& known : files.ReadEndpoints()) {
-    if (std::ranges::count(members, known) == 0) members.push_back(std::move(known));
+    if (!std::ranges::contains(members, known)) members.push_back(std::move(known));
   }
   absl::StatusOr<KeyPair> pair = ReadKeyPair(files.stem());
   if (!pair.ok()) return pair.status();

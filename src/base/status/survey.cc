@@ -28,7 +28,7 @@ bool IsConnectedToLeader(const Survey& survey, const MemberState& member) {
     if (!other.report || !survey.has_quorum) return false;
     if (other.report->leader() == member.id) return true;
     const auto& peers = other.report->connected_peers();
-    return other.report->leader() == other.id && std::ranges::count(peers, member.id) > 0;
+    return other.report->leader() == other.id && std::ranges::contains(peers, member.id);
   });
 }
 

@@ -29,7 +29,7 @@ bool Counts(const Survey& survey, const MemberState& member) {
 
 bool Reaches(const MemberState& member, const MemberState& other) {
   const auto& peers = member.report->connected_peers();
-  return peers.empty() || std::ranges::count(peers, other.id) > 0;
+  return peers.empty() || std::ranges::contains(peers, other.id);
 }
 
 // Of two members that reach others but not each other, only one counts.

@@ -28,7 +28,7 @@ bool StartsWithHashWord(std::string_view text) {
 bool IsUnderstood(std::string_view standard_tag) {
   constexpr auto kNames = std::to_array<std::string_view>(
       {"binary", "bool", "float", "int", "merge", "null", "str", "timestamp", "value"});
-  return std::ranges::count(kNames, standard_tag.substr(standard_tag.rfind(':') + 1)) > 0;
+  return std::ranges::contains(kNames, standard_tag.substr(standard_tag.rfind(':') + 1));
 }
 
 std::string_view SkipKey(std::string_view source, const std::string& key) {

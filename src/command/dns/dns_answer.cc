@@ -205,7 +205,7 @@ class Lookup {
     const bool is_alias = std::ranges::none_of(records, IsIpAddress, &ServiceRecord::host);
     if (!is_alias) {
       // ANY gets one of the name's record sets, as RFC 8482 allows.
-      const bool has_ipv4 = std::ranges::count(records, LDNS_RR_TYPE_A, AddressType) > 0;
+      const bool has_ipv4 = std::ranges::contains(records, LDNS_RR_TYPE_A, AddressType);
       const ldns_rr_type any = has_ipv4 ? LDNS_RR_TYPE_A : LDNS_RR_TYPE_AAAA;
       const ldns_rr_type type = type_ == LDNS_RR_TYPE_ANY ? any : type_;
       std::erase_if(records, [type](const ServiceRecord& record) {

@@ -69,7 +69,7 @@ bool ArrivesAt(const std::vector<Interface>& interfaces, const SocketAddress& de
   if (server::IsEveryInterface(destination)) ip = IsMapped(ip) ? kMappedLoopback : kIpv6Loopback;
   if (!server::IsEveryInterface(listen)) return ip == IpOf(*listen.address());
   if (listen.family() == AF_INET && !IsMapped(ip)) return false;
-  return IsLoopback(ip) || std::ranges::count(interfaces, ip, &Interface::address) > 0;
+  return IsLoopback(ip) || std::ranges::contains(interfaces, ip, &Interface::address);
 }
 
 }  // namespace stele::dns

@@ -13,7 +13,7 @@ namespace {
 constexpr absl::Duration kFenceMargin = absl::Seconds(1);
 
 bool HasVolume(const Assignment& assignment, const std::string& volume) {
-  return std::ranges::count(LabelsFor(assignment), volume, &Volume::name) > 0;
+  return std::ranges::contains(LabelsFor(assignment), volume, &Volume::name);
 }
 
 bool WritesTo(const Assignment& assignment, const std::string& volume) {

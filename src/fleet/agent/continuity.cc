@@ -97,7 +97,7 @@ std::vector<LaterRun> Continuity::LaterRuns(const std::vector<Assignment>& assig
     if (is_known || (own.stop && own.run_at == absl::InfinitePast())) continue;
     const LaterRun run = {own.job, Fingerprint(own.container),
                           own.image.empty() ? own.container.image_id : own.image, own.run_at};
-    if (std::ranges::count(runs, run) == 0) runs.push_back(run);
+    if (!std::ranges::contains(runs, run)) runs.push_back(run);
   }
   for (const auto& [name, instance] : view_.instances) {
     if (!WouldRevive(instance, assignments)) continue;

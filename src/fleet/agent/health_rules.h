@@ -10,7 +10,7 @@ namespace stele::fleet {
 
 inline HealthRules HealthRulesOf(const ContainerSpec& spec) {
   const bool is_explicit = !spec.health.command.empty() || !spec.health.http_path.empty();
-  const bool has_port = std::ranges::count(spec.ports, "tcp", &Port::protocol) > 0;
+  const bool has_port = std::ranges::contains(spec.ports, "tcp", &Port::protocol);
   return {.has_check = !spec.health.disabled && (is_explicit || has_port),
           .is_explicit = is_explicit,
           .interval = spec.health.interval,

@@ -86,7 +86,7 @@ Strings UnnamedVolumes(const ContainerSpec& spec, const Image& image) {
   Strings targets;
   if (spec.disposable) return targets;
   for (const std::string& target : image.volumes) {
-    if (std::ranges::count(spec.mounts, target, &Mount::target) == 0) targets.push_back(target);
+    if (!std::ranges::contains(spec.mounts, target, &Mount::target)) targets.push_back(target);
   }
   for (const Mount& mount : spec.mounts) {
     if (IsAnonymous(mount)) targets.push_back(mount.target);

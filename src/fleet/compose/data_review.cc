@@ -71,8 +71,8 @@ class DataReview {
     const Volume* inside = CopyOf(inner.volume);
     if (outside == nullptr || !inner.target.starts_with(outer.target + "/")) return false;
     const ContainerSpec before = Before(job.name);
-    if (std::ranges::count(before.mounts, outer.target, &Mount::target) > 0) {
-      return std::ranges::count(before.mounts, inner.target, &Mount::target) == 0;
+    if (std::ranges::contains(before.mounts, outer.target, &Mount::target)) {
+      return !std::ranges::contains(before.mounts, inner.target, &Mount::target);
     }
     return inside == nullptr ||
            !std::ranges::all_of(outside->users, [inside](const std::string& user) {
@@ -196,7 +196,7 @@ class DataReview {
     const ContainerSpec before = Before(job.name);
     for (const Mount& mount : before.mounts) {
       if (before.disposable || !IsAnonymous(mount) ||
-          std::ranges::count(job.spec.container.mounts, mount.target, &Mount::target) > 0) {
+          std::ranges::contains(job.spec.container.mounts, mount.target, &Mount::target)) {
         continue;
       }
       Warn(absl::StrCat(

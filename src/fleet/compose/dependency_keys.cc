@@ -63,7 +63,7 @@ class DependencyReader {
     if (other == indexes_.end()) {
       return where.Warn("ignored: there is no active service " + Quoted(dependency.job));
     }
-    if (std::ranges::count(job.spec.after, dependency.job, &Dependency::job) > 0) return;
+    if (std::ranges::contains(job.spec.after, dependency.job, &Dependency::job)) return;
     if (Awaits(dependency.job, job.name)) {
       return where.Warn("ignored: the services would wait for each other");
     }

@@ -111,7 +111,7 @@ class Installer {
           "; if both are one application, first run: stele fleet stop " + service;
       const bool shares_data = std::ranges::any_of(spec.mounts, [&held](const Mount& mount) {
         return IsNamedVolume(mount) &&
-               std::ranges::count(held.mounts, mount.source, &Mount::source) > 0;
+               std::ranges::contains(held.mounts, mount.source, &Mount::source);
       });
       if (shares_data) taken_name_ = cause + ", but the same volume, so rename the service" + fix;
       Warn(absl::StrCat(cause, ", which runs as ", LongName(service), fix));
@@ -193,7 +193,7 @@ class Installer {
     for (const JobRequest& job : result_.jobs) {
       const ContainerSpec& spec = job.spec.container;
       if (job.name != spec.service ||
-          std::ranges::count(spec.mounts, mount.source, &Mount::source) == 0) {
+          !std::ranges::contains(spec.mounts, mount.source, &Mount::source)) {
         continue;
       }
       std::string name = VolumeNameOf(job.name, {Mount::Type::kVolume, mount.source, ""});
@@ -231,7 +231,7 @@ class Installer {
   }
 
   bool IsReplaced(const std::string& job) const {
-    return std::ranges::count(result_.jobs, job, &JobRequest::name) > 0 ||
+    return std::ranges::contains(result_.jobs, job, &JobRequest::name) ||
            (prunes_ && IsAmong(job, result_.orphans));
   }
 
@@ -278,7 +278,7 @@ class Installer {
   bool HadIngressPort(const std::string& job, const Port& port) const {
     const Job* before = JobNamed(state_, job);
     return before != nullptr && !ContainerOf(*before).networks.empty() &&
-           std::ranges::count(ContainerOf(*before).ports, port) > 0;
+           std::ranges::contains(ContainerOf(*before).ports, port);
   }
 
   absl::Status CheckDomains() const {

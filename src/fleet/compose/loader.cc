@@ -123,7 +123,7 @@ void Loader::Extend(Node& service, std::vector<Node>& documents, std::vector<con
   Node* const base = FindService(*home, name);
   if (base == nullptr) return extends.Error(absl::StrCat("there is no service ", Quoted(name)));
   chain.push_back(&service);
-  if (chain.size() > kMaxExtensions || std::ranges::count(chain, base) > 0) {
+  if (chain.size() > kMaxExtensions || std::ranges::contains(chain, base)) {
     return extends.Error("the services extend each other in a circle, or more than 32 deep");
   }
   Extend(*base, *home, std::move(chain));
@@ -152,8 +152,7 @@ void Loader::Include(const Setting& item, std::vector<Node>& included) {
   if (paths.empty()) return item.Error("needs the path of a file");
   for (std::string& path : paths) {
     path = (parent.directory / (path == "-" ? "./-" : path)).string();
-    if (std::ranges::count(open_, std::filesystem::absolute(path).lexically_normal().string()) >
-        0) {
+    if (std::ranges::contains(open_, std::filesystem::absolute(path).lexically_normal().string())) {
       return item.Error("the files include each other in a circle");
     }
   }

@@ -24,7 +24,7 @@ void ReadMountOptions(const Setting& item, const std::string& options, Mount& mo
       mount.read_only = option == "ro";
     } else if (option == "z" || option == "Z") {
       item.Warn(absl::StrCat("option ", option, " is ignored: ", kNoRelabeling));
-    } else if (std::ranges::count(harmless, option) == 0) {
+    } else if (!std::ranges::contains(harmless, option)) {
       mount.options.push_back(option);
     }
   }

@@ -21,7 +21,7 @@ std::map<std::string, Meaning> NamesFor(const ContainerSpec& caller, const Conta
   std::map<std::string, Meaning> names;
   for (const auto& [job, spec] : all) {
     for (const Attachment& each : spec->networks) {
-      if (std::ranges::count(caller.networks, each.network, &Attachment::network) == 0) continue;
+      if (!std::ranges::contains(caller.networks, each.network, &Attachment::network)) continue;
       for (const std::string& name : each.names) {
         names[name].projects.insert(spec->project);
         names[name].jobs.insert(job);
@@ -41,7 +41,7 @@ Strings AmbiguousNames(const FleetState& state, const std::vector<JobRequest>& j
   }
   for (const JobRequest& job : jobs) all[job.name] = &job.spec.container;
   const auto is_applied = [&jobs](const std::string& name) {
-    return std::ranges::count(jobs, name, &JobRequest::name) > 0;
+    return std::ranges::contains(jobs, name, &JobRequest::name);
   };
   std::set<std::pair<std::string, std::string>> services;  // with their projects first
   for (const auto& [job, spec] : all) services.emplace(spec->project, spec->service);

@@ -57,7 +57,7 @@ void ReadAllPorts(Section& service, ContainerSpec& spec) {
 
 void AddName(const Setting& where, const std::string& name, Attachment& attachment) {
   const std::string lower = absl::AsciiStrToLower(name);
-  if (name.empty() || std::ranges::count(attachment.names, lower) > 0) return;
+  if (name.empty() || std::ranges::contains(attachment.names, lower)) return;
   if (!ValidateHostName(lower).ok()) return where.Warn(Quoted(name) + " cannot be a name in DNS");
   attachment.names.push_back(lower);
 }
@@ -150,7 +150,7 @@ std::vector<Domain> ReadDomains(const Setting& setting, const ContainerSpec& spe
     if (domain.port != 0 || domain.tls_port != 0) continue;
     constexpr int64_t kHttp = 80;
     constexpr int64_t kHttps = 443;
-    if (std::ranges::count(spec.ports, kHttps, &Port::container) > 0) domain.tls_port = kHttps;
+    if (std::ranges::contains(spec.ports, kHttps, &Port::container)) domain.tls_port = kHttps;
     domain.port = first_port == spec.ports.end() || first_port->container == kHttps
                       ? kHttp
                       : first_port->container;

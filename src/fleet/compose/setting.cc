@@ -177,7 +177,7 @@ Section::Section(Setting setting) : setting_(std::move(setting)), entries_(setti
 Section::~Section() {
   for (const Setting& entry : entries_) {
     const std::string& key = entry.node().key;
-    if (std::ranges::count(known_, key) > 0) continue;
+    if (std::ranges::contains(known_, key)) continue;
     const std::string nearest = NearestKey(key, known_);
     if (!key.starts_with("x-")) {
       entry.Error(nearest.empty() ? "unknown key; check its indentation, or remove it"

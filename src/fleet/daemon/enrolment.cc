@@ -132,7 +132,7 @@ absl::Status JoinFleet(const AgentFlags& flags, const AgentSettings& settings,
     global.endpoints = files.ReadEndpoints();
     for (const std::string& member : flags.join) {
       const std::string url = pki::ParseAddress(member)->ClientUrl();
-      if (std::ranges::count(global.endpoints, url) == 0) global.endpoints.push_back(url);
+      if (!std::ranges::contains(global.endpoints, url)) global.endpoints.push_back(url);
     }
   }
   std::thread(KeepRenewed, flags.join, files).detach();

@@ -10,7 +10,7 @@ namespace stele::fleet {
 namespace {
 
 bool IsOn(const Endpoint& client, const Attachment& attachment) {
-  return std::ranges::count(client.networks, attachment.network, &Attachment::network) > 0;
+  return std::ranges::contains(client.networks, attachment.network, &Attachment::network);
 }
 
 template <typename Value>
@@ -132,7 +132,7 @@ bool Directory::Hides(const Endpoint& client, const std::string& name) const {
   if (!services_.contains(name)) return false;
   projects.insert(services_.at(name).job.project);
   const auto is_published = [this](const std::string& address) {
-    return std::ranges::count(endpoints_.at(address).ports, false, &Port::unpublished) > 0;
+    return std::ranges::contains(endpoints_.at(address).ports, false, &Port::unpublished);
   };
   const Strings& instances = ValueAt(job_addresses_, name);
   return projects.size() > 1 ||
@@ -144,7 +144,7 @@ bool SharesNetwork(const Endpoint& client, const std::vector<Attachment>& networ
 }
 
 bool ReachesOutside(const Endpoint& endpoint) {
-  return std::ranges::count(endpoint.networks, false, &Attachment::internal) > 0;
+  return std::ranges::contains(endpoint.networks, false, &Attachment::internal);
 }
 
 }  // namespace stele::fleet

@@ -62,8 +62,8 @@ void MountResolver(const Assignment& assignment, const NetworkDefaults& defaults
   std::error_code ignored;
   std::filesystem::remove(path + ".upstreams", ignored);
   if (!upstreams.empty()) WriteAtomically(path + ".upstreams", upstreams).IgnoreError();
-  if (std::ranges::count(spec.mounts, kResolvConf, &Mount::target) > 0 ||
-      std::ranges::count(spec.files, kResolvConf, &FileSet::target) > 0) {
+  if (std::ranges::contains(spec.mounts, kResolvConf, &Mount::target) ||
+      std::ranges::contains(spec.files, kResolvConf, &FileSet::target)) {
     return;
   }
   std::filesystem::remove(path, ignored);  // the engine makes a directory of a missing file

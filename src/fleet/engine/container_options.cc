@@ -44,7 +44,7 @@ void AddMounts(const Assignment& assignment, const StringMap& paths, const Strin
   }
   for (const auto& [target, path] : unmounted) AddBind(path, target, {"ro", "z"}, host);
   for (const auto& [target, name] : assignment.image_volumes.value_or(StringMap())) {
-    if (std::ranges::count(unnamed, target) > 0) AddBind(name, target, {}, host);
+    if (std::ranges::contains(unnamed, target)) AddBind(name, target, {}, host);
   }
 }
 

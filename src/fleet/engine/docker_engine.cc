@@ -74,7 +74,7 @@ absl::StatusOr<std::vector<Container>> DockerEngine::ListWith(const Strings& lab
 // A host that was set up again, or whose volumes were pruned, must not serve empty data.
 absl::Status DockerEngine::CheckFilledVolumes(const Assignment& assignment) const {
   for (const std::string& name : assignment.filled_volumes) {
-    if (std::ranges::count(files_.StandIns(), name) > 0) continue;
+    if (std::ranges::contains(files_.StandIns(), name)) continue;
     absl::Status found = api_.Call({.url = "/volumes/" + UrlEscaped(name)}).status();
     if (absl::IsNotFound(found)) {
       return absl::DataLossError(

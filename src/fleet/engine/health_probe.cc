@@ -13,7 +13,7 @@ absl::Status Probe(const DockerEngine& engine, const std::string& host_address,
                    const ContainerSpec& spec, const Container& container) {
   const HealthCheck& check = spec.health;
   if (!check.command.empty()) return engine.Exec(container.instance, check.command, check.timeout);
-  if (std::ranges::count(spec.ports, kAnyPort, &Port::container) > 0) {
+  if (std::ranges::contains(spec.ports, kAnyPort, &Port::container)) {
     return engine.CheckListens(container.instance);
   }
   const std::vector<Port> ports = PublishedPorts(spec, container);

@@ -133,7 +133,7 @@ Strings InstanceFiles::StandIns() const {
 
 absl::Status InstanceFiles::RemoveStandIn(const std::string& name) const {
   const std::scoped_lock lock(mutex_);
-  if (std::ranges::count(StandIns(), name) == 0) return absl::OkStatus();
+  if (!std::ranges::contains(StandIns(), name)) return absl::OkStatus();
   std::error_code error;
   fs::remove(state_ / "data" / (name + kSentSuffix), error);
   if (!error) fs::remove_all(state_ / "data" / (name + kRemovedSuffix), error);

@@ -58,7 +58,7 @@ class Seeder {
     for (const auto& [key, value] : StringMap(sent_)) {
       if (key.starts_with("/d/") && key != "/d/") directories.push_back(key.substr(3));
       if (key.empty() || key.starts_with('/') ||
-          std::ranges::count(set.files, key, &File::path) > 0) {
+          std::ranges::contains(set.files, key, &File::path)) {
         continue;
       }
       if (IsAsSent(key)) {
@@ -71,7 +71,7 @@ class Seeder {
     if (set.directories.empty()) return absl::OkStatus();  // release 0.3.0 sent none
     std::ranges::reverse(directories);
     for (const std::string& path : directories) {
-      if (std::ranges::count(set.directories, path, &File::path) > 0) continue;
+      if (std::ranges::contains(set.directories, path, &File::path)) continue;
       tree_.RemoveDirectory(Below(name_, path));
       sent_.erase("/d/" + path);
     }

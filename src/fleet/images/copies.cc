@@ -33,7 +33,7 @@ std::map<std::string, NeededImage> NeededImages(const FleetState& state) {
       if (saved == nullptr) continue;
       const bool is_baseline = saved == project.InBaseline(saved->name);
       const bool is_earlier =
-          std::ranges::count(project.release->earlier.jobs, id, &StringMap::value_type::second) > 0;
+          std::ranges::contains(project.release->earlier.jobs, id, &StringMap::value_type::second);
       if (project.release->HasEnded() && !is_baseline && !is_earlier) continue;
       NeededImage& image = note(saved->current.spec.container);
       if (is_baseline && !image.jobs.contains(saved->name)) image.previous.insert(saved->name);

@@ -16,8 +16,8 @@ bool IsNetworkStorage(const Mount& mount) {
   if (!mount.driver.empty() && mount.driver != "local") return true;
   const auto type = mount.driver_options.find("type");
   if (type == mount.driver_options.end()) return false;
-  return std::ranges::count(Strings{"nfs", "nfs4", "cifs", "smb3", "ceph", "tmpfs"}, type->second) >
-         0;
+  return std::ranges::contains(Strings{"nfs", "nfs4", "cifs", "smb3", "ceph", "tmpfs"},
+                               type->second);
 }
 
 bool IsSystemPath(const std::string& path) {

@@ -55,7 +55,7 @@ std::string WithoutTrailingSlash(const std::string& path) {
 }
 
 bool IsAmong(const std::string& word, const Strings& words) {
-  return std::ranges::count(words, word) > 0;
+  return std::ranges::contains(words, word);
 }
 
 absl::StatusOr<int64_t> ParseMemory(const std::string& text) {

@@ -9,7 +9,7 @@ namespace stele::fleet {
 namespace {
 
 bool ListsPort(const std::vector<int64_t>& ports, int64_t port) {
-  return std::ranges::count(ports, port) > 0;
+  return std::ranges::contains(ports, port);
 }
 
 }  // namespace

@@ -165,7 +165,7 @@ void CheckMountDetails(const Mount& mount, Rules& rules) {
                             : Strings{"shared", "rshared", "slave", "rslave", "private"};
   for (const std::string& option : mount.options) {
     rules.Require(IsName(option, "=_%", kMaxLabel) &&
-                      std::ranges::count(known, option.substr(0, option.find('='))) > 0,
+                      std::ranges::contains(known, option.substr(0, option.find('='))),
                   "mount option ", Quoted(option), " is not supported; remove it");
   }
 }
@@ -266,7 +266,7 @@ void CheckHealth(const ContainerSpec& spec, Rules& rules) {
   rules.Require(
       check.http_path.starts_with('/') && std::ranges::all_of(check.http_path, absl::ascii_isgraph),
       "the path of an HTTP health check must start with / and have no spaces");
-  rules.Require(std::ranges::count(spec.ports, "tcp", &Port::protocol) > 0,
+  rules.Require(std::ranges::contains(spec.ports, "tcp", &Port::protocol),
                 "an HTTP health check needs a TCP port");
 }
 
@@ -335,7 +335,7 @@ void CheckSpec(const JobSpec& spec, int64_t count, Rules& rules) {
 
 void CheckName(const std::string& name, const JobSpec& spec, Rules& rules) {
   rules.Add(ValidateJobName(name));
-  rules.Require(std::ranges::count(spec.placement.beside, name) == 0,
+  rules.Require(!std::ranges::contains(spec.placement.beside, name),
                 "a job cannot be placed beside itself");
 }
 

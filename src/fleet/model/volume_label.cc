@@ -23,7 +23,7 @@ bool IsSameServiceTwice(const ContainerSpec& first, const ContainerSpec& second,
   return first.service == second.service &&
          std::ranges::any_of(first.mounts, [&](const Mount& mount) {
            return mount.volume == volume && !mount.external &&
-                  std::ranges::count(second.mounts, mount) > 0;
+                  std::ranges::contains(second.mounts, mount);
          });
 }
 

@@ -19,7 +19,7 @@ Checks LocalChecks(const Plan& plan, Ipv4 dns_server) {
     };
     add(fault::kDns, Origin::kInside, {dns_server, 53});
     add(fault::kForwarding, Origin::kInside, {ProbeService(plan.settings.range), kProbePort});
-    if (std::ranges::count(plan.ingress_ports, protocol, &Spread::protocol) > 0) {
+    if (std::ranges::contains(plan.ingress_ports, protocol, &Spread::protocol)) {
       add(fault::kIngress, Origin::kOutside, {*plan.probe, kPublishedProbePort});
     }
   }

@@ -26,7 +26,7 @@ Json ListIn(const std::string& text) {
 Link LinkOf(const Json& entry) {
   Link link = {Member<std::string>(entry, "/ifname"), Member<int64_t>(entry, "/ifindex"),
                Member<std::string>(entry, "/address"), Member<int64_t>(entry, "/mtu"),
-               std::ranges::count(Member<Strings>(entry, "/flags"), "UP") > 0};
+               std::ranges::contains(Member<Strings>(entry, "/flags"), "UP")};
   if (entry.contains("addr_info")) {
     for (const Json& each : entry["addr_info"]) {
       if (const auto address = Ipv4::Parse(Member<std::string>(each, "/local"))) {
@@ -77,7 +77,7 @@ const Link* HostDevices::Find(const std::string& name) const {
 
 const Link* HostDevices::WithAddress(Ipv4 address) const {
   const auto found = std::ranges::find_if(links, [address](const Link& link) {
-    return std::ranges::count(link.addresses, address) > 0;
+    return std::ranges::contains(link.addresses, address);
   });
   return found == links.end() ? nullptr : &*found;
 }
@@ -108,7 +108,7 @@ std::string TunnelCommands(const Plan& plan, const HostDevices& devices) {
                     plan.is_active ? " up\n" : " down\n");
   }
   if (!plan.is_active) return commands;
-  if (std::ranges::count(tunnel.addresses, gateway) == 0) {
+  if (!std::ranges::contains(tunnel.addresses, gateway)) {
     absl::StrAppend(&commands, "address add ", gateway.Text(), "/32 dev ", tunnel.name, "\n");
   }
   std::map<Ipv4, Route> present;

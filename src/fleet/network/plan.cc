@@ -77,7 +77,7 @@ void MapMovedDomains(const Service& service, std::map<HostPort, Choice>& mapped)
   std::vector<Domain> domains = service.job->domains;
   for (const Instance& each : service.instances) {
     for (const Domain& route : each.endpoint->routes) {
-      if (std::ranges::count(domains, route) == 0) domains.push_back(route);
+      if (!std::ranges::contains(domains, route)) domains.push_back(route);
     }
   }
   for (const Domain& domain : domains) {

@@ -42,7 +42,7 @@ std::string PlannedAbsence(const LockState& state, const Claim& claim, const Vot
   if (Carries(claim, voter)) return "is on this host";
   for (const Group& group : state.groups) {
     for (const Holder& holder : group.holders) {
-      if (Carries(holder.claim, voter) || std::ranges::count(holder.members, voter.name) > 0) {
+      if (Carries(holder.claim, voter) || std::ranges::contains(holder.members, voter.name)) {
         return absl::StrCat("is on ", Quoted(holder.claim.id), ", which holds the lock of group ",
                             group.name);
       }

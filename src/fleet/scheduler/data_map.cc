@@ -11,7 +11,7 @@ namespace stele::fleet {
 namespace {
 
 bool HasUser(const Volume& copy, const std::string& user) {
-  return std::ranges::count(copy.users, user) > 0;
+  return std::ranges::contains(copy.users, user);
 }
 
 std::string LabelOf(const Volume& volume) {

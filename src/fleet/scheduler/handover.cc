@@ -17,7 +17,7 @@ bool HasIngressPort(const JobSpec& spec, const Port& port) {
 }  // namespace
 
 bool HasDomain(const JobSpec& spec, const Domain& domain) {
-  return std::ranges::count(spec.domains, domain.name, &Domain::name) > 0;
+  return std::ranges::contains(spec.domains, domain.name, &Domain::name);
 }
 
 bool SharesIngress(const JobSpec& first, const JobSpec& second) {
@@ -33,8 +33,8 @@ JobSpec KeepingIngress(JobSpec next, const JobSpec& present, const JobSpec& succ
   // The new version may listen on another port.
   const auto moved = [&](int64_t port) {
     const bool stays =
-        port == 0 || own.empty() || std::ranges::count(own, port, &Port::container) > 0 ||
-        std::ranges::count(present.container.ports, own.front().container, &Port::container) > 0;
+        port == 0 || own.empty() || std::ranges::contains(own, port, &Port::container) ||
+        std::ranges::contains(present.container.ports, own.front().container, &Port::container);
     return stays ? port : own.front().container;
   };
   for (Domain domain : present.domains) {

@@ -34,7 +34,7 @@ const JobSpec* SpecOnNetwork(const Job& job) {
 
 bool IsServedByOther(const FleetState& state, const std::string& job, const Domain& domain) {
   const auto serves = [&domain](const auto& each) {
-    return std::ranges::count(each.second.domains, domain.name, &Domain::name) > 0;
+    return std::ranges::contains(each.second.domains, domain.name, &Domain::name);
   };
   const auto own = state.network_jobs.find(job);
   return (own == state.network_jobs.end() || !serves(*own)) &&

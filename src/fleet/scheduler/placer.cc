@@ -26,7 +26,7 @@ MaybeRefusal Placer::RefusalOf(const HostLoad& load, const PlacementRequest& req
     return Refusal{Refusal::Kind::kOlderCopy, std::move(older)};
   }
   if (is_held) return std::nullopt;
-  if (std::ranges::count(request.tried, host) > 0) return Refusal{Refusal::Kind::kCannotStart};
+  if (std::ranges::contains(request.tried, host)) return Refusal{Refusal::Kind::kCannotStart};
   // The first of the jobs that share a volume chooses for all.
   Resources wanted = demand_.reserved;
   for (const Demand& sharer : sharers_) {

@@ -46,7 +46,7 @@ bool Rebalance(Planning& planning, const Job& job, std::vector<Placed>& instance
   if (source == nullptr) return false;
   HostLoad* target = nullptr;
   for (HostLoad& load : planning.cluster.hosts()) {
-    if (std::ranges::count(failed_hosts, load.host->name) > 0) continue;
+    if (std::ranges::contains(failed_hosts, load.host->name)) continue;
     const absl::Time trusted_at = load.host->since + kProbation;
     if (planning.timing.now < trusted_at) {
       planning.plan.next_plan = std::min(planning.plan.next_plan, trusted_at);

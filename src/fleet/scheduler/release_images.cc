@@ -46,7 +46,7 @@ bool WasLeftByDependent(const FleetState& state, const std::string& task) {
     const std::optional<Job>& other = each.second.job;
     return other && other->rollout == Job::Rollout::kRolledBack &&
            each.second.mod_revision > state.jobs.at(task).mod_revision &&
-           std::ranges::count(other->current.spec.after, task, &Dependency::job) > 0;
+           std::ranges::contains(other->current.spec.after, task, &Dependency::job);
   });
 }
 

@@ -78,7 +78,7 @@ std::map<int64_t, Slot> SlotsOf(const Planning& planning, std::vector<Placed>& i
     const Assignment& assignment = *placed.assignment;
     Slot& slot = slots[assignment.slot];
     if (placed.staying || slot.home == nullptr) slot.home = placed.load;
-    if (assignment.stop && std::ranges::count(assignment.tried, assignment.host) > 0 &&
+    if (assignment.stop && std::ranges::contains(assignment.tried, assignment.host) &&
         assignment.tried.size() > slot.tried.size()) {
       slot.tried = assignment.tried;
     }

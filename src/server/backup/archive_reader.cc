@@ -93,7 +93,7 @@ absl::Status CheckDrillStaysAway(const BackupSettings& settings,
   if (settings.restored.forbidden_urls().empty()) return absl::OkStatus();
   absl::Status refusal = absl::FailedPreconditionError(
       "this cluster was restored with --drill, and must not write to production's URL");
-  if (std::ranges::count(settings.restored.forbidden_urls(), config.url()) > 0) return refusal;
+  if (std::ranges::contains(settings.restored.forbidden_urls(), config.url())) return refusal;
   STELE_TRY_ASSIGN(const archive::Location location, archive::OpenLocation(config, access));
   // The storage is new, or the check that follows reports its failure.
   if (!archive::ReadMarker(location.storage.get(), /*creates=*/false).ok()) {

@@ -129,7 +129,7 @@ void Archiver::Pause(absl::Duration duration) {
 void Archiver::RememberKey(const std::string& path) {
   if (path.empty()) return;
   const absl::StatusOr<archive::ArchiveKey> key = archive::ArchiveKey::Read(path);
-  if (key.ok() && std::ranges::count(process_.keys, key->id(), &archive::ArchiveKey::id) == 0) {
+  if (key.ok() && !std::ranges::contains(process_.keys, key->id(), &archive::ArchiveKey::id)) {
     process_.keys.push_back(*key);
   }
 }

@@ -23,7 +23,7 @@ struct StoredAdoption {
   }
 
   bool Has(std::uint64_t member_id) const {
-    return std::ranges::count(record.members(), member_id) > 0;
+    return std::ranges::contains(record.members(), member_id);
   }
 };
 

@@ -223,7 +223,7 @@ void SetCluster(const stelepb::Enrolment& state, Options* options) {
   std::ranges::sort(own);
   options->initial_members = {{options->name, own}};
   for (const std::string& url : urls) {
-    if (std::ranges::count(own, url) == 0) options->initial_members.push_back({"", {url}});
+    if (!std::ranges::contains(own, url)) options->initial_members.push_back({"", {url}});
   }
   options->initial_cluster_token = pki::IdOf(state.authorities().current());
 }

@@ -54,12 +54,12 @@ std::uint64_t MemberOfAlarm(const std::string& text) {
 }
 
 bool IsDead(const stelepb::FollowPlan& plan, std::uint64_t fence) {
-  return std::ranges::count(plan.dead_fences(), fence) > 0;
+  return std::ranges::contains(plan.dead_fences(), fence);
 }
 
 }  // namespace
 
-bool SourceState::Has(std::uint64_t fence) const { return std::ranges::count(fences, fence) > 0; }
+bool SourceState::Has(std::uint64_t fence) const { return std::ranges::contains(fences, fence); }
 
 bool SourceState::IsFrozenByOther(const stelepb::FollowPlan& plan) const {
   return follows_this_cluster || std::ranges::any_of(fences, [&](std::uint64_t fence) {

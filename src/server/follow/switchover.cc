@@ -206,7 +206,7 @@ absl::Status Switchover::RequireEqualHashes() const {
 
 absl::Status Switchover::RequireLostForAll(const stelepb::FollowPlan& plan) const {
   for (const std::string& url : plan.unlisted_urls()) {
-    if (std::ranges::count(member_.source->endpoints(), url) > 0) continue;
+    if (std::ranges::contains(member_.source->endpoints(), url)) continue;
     return Obstacle("the source may live on at " + url + "; add that to --follow first");
   }
   if (member_.View()->Members().size() == 1) return absl::OkStatus();

@@ -37,7 +37,7 @@ bool HasKnownOrigin(const RequestHead& head, const HttpAccess& access, bool secu
   const std::optional<std::string> origin = FindField(head.fields, "origin");
   return !origin || *origin == "https://" + head.authority ||
          (!secure && *origin == "http://" + head.authority) ||
-         std::ranges::count(access.cors_origins, *origin) > 0;
+         std::ranges::contains(access.cors_origins, *origin);
 }
 
 std::string TokenInCookie(const RequestHead& head) {
@@ -77,7 +77,7 @@ std::optional<WebSocketHandshake> AcceptWebSocket(const Http1Head& upgrade,
   }
   // Browsers do not apply CORS to WebSocket.
   const bool is_known = HasKnownOrigin(head, access, secure);
-  if (!is_known && std::ranges::count(access.cors_origins, "*") == 0) {
+  if (!is_known && !std::ranges::contains(access.cors_origins, "*")) {
     refusal->status = 403;
     refusal->body = "stele: the origin of the request is not in --cors\n";
     return std::nullopt;

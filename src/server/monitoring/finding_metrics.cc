@@ -24,7 +24,7 @@ void AddFindingMetrics(const MetricValues& values, Families* families) {
   for (const status::KindRow& kind : status::kKinds) {
     if (kind.finder != status::KindRow::kMember) continue;
     const std::string name(kind.name);
-    const bool is_found = std::ranges::count(findings, name, &status::Finding::kind) > 0;
+    const bool is_found = std::ranges::contains(findings, name, &status::Finding::kind);
     families->Sample(is_found ? 1 : 0, {{"kind", name}});
   }
 }

@@ -88,7 +88,7 @@ absl::Status DeclaredState::RunOnce() {
   }
   const std::lock_guard lock(mutex_);
   for (const std::string& difference : found) {
-    if (std::ranges::count(differences_, difference) == 0) spdlog::warn("{}", difference);
+    if (!std::ranges::contains(differences_, difference)) spdlog::warn("{}", difference);
   }
   differences_ = std::move(found);
   return status;

@@ -79,7 +79,7 @@ LinkProbes::Round LinkProbes::NextRound(const std::vector<raft::NodeId>& peers, 
                                         absl::Duration now, Readiness readiness) {
   const std::lock_guard lock(mutex_);
   std::erase_if(peers_,
-                [&peers](const auto& peer) { return std::ranges::count(peers, peer.first) == 0; });
+                [&peers](const auto& peer) { return !std::ranges::contains(peers, peer.first); });
   Round round;
   stelepb::LinkProbe probe;
   probe.set_sent_us(absl::ToInt64Microseconds(now));

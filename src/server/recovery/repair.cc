@@ -75,8 +75,8 @@ bool Repair::MayBeIntact() const {
   }
   const auto lists_successor = [&](const std::string& url) {
     const auto list = FetchMembers({url}, network_, absl::Seconds(2));
-    return list.ok() && std::ranges::count(list->members(), record.repair().successor_id(),
-                                           &stelepb::MemberRecord::id) > 0;
+    return list.ok() && std::ranges::contains(list->members(), record.repair().successor_id(),
+                                              &stelepb::MemberRecord::id);
   };
   return std::ranges::none_of(UrlsOfOthers(boot_.members(), {record.member_id()}), lists_successor);
 }

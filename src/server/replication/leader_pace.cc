@@ -54,7 +54,7 @@ bool LeaderPace::NeedsStalledDisk(absl::Duration now, const raft::Status& status
   std::size_t keeping_up = voters.size();
   bool has_stalled_disk = false;
   for (const raft::Status::Peer& peer : status.peers) {
-    if (std::ranges::count(voters, peer.id) == 0 || LagOf(peer.match_index, now) <= lag_max) {
+    if (!std::ranges::contains(voters, peer.id) || LagOf(peer.match_index, now) <= lag_max) {
       continue;
     }
     --keeping_up;
@@ -68,8 +68,8 @@ void LeaderPace::ChooseByLinks(absl::Duration now, const raft::Status& status,
   const auto before = std::exchange(better_since_, {});
   if (!status.conf_state.voters_outgoing.empty()) return;
   // A snapshot slows the leader's links, and a successor would send it again from its start.
-  if (std::ranges::count(status.peers, raft::ProgressState::kSnapshot,
-                         &raft::Status::Peer::progress) > 0) {
+  if (std::ranges::contains(status.peers, raft::ProgressState::kSnapshot,
+                            &raft::Status::Peer::progress)) {
     return;
   }
   for (const raft::Status::Peer& peer : status.peers) {

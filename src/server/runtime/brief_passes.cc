@@ -23,7 +23,7 @@ BriefPasses::~BriefPasses() {
 bool BriefPasses::Defer(ThreadRunner* runner, BriefWork work) {
   BriefPasses* const scope = innermost_brief_passes;
   if (scope == nullptr || work == BriefWork::kNone || work != scope->accepted_) return false;
-  if (std::ranges::find(scope->runners_, runner) == scope->runners_.end()) {
+  if (!std::ranges::contains(scope->runners_, runner)) {
     scope->runners_.push_back(runner);
   }
   return true;

@@ -74,7 +74,7 @@ std::string DetailsOf(const Options& options, PeerAnswer answer, const std::stri
     return fmt::format("another process runs as member {:x} at {}", other.member_id(), url);
   }
   for (const InitialMember& member : options.initial_members) {
-    if (answer != PeerAnswer::kTwin || std::ranges::count(member.peer_urls, url) == 0) continue;
+    if (answer != PeerAnswer::kTwin || !std::ranges::contains(member.peer_urls, url)) continue;
     return fmt::format("was restored as a cluster of one member, and so was '{}'", member.name);
   }
   const bool succeeds = answer == PeerAnswer::kSuccessor;

@@ -21,7 +21,7 @@ bool IsReserved(const std::string& name) {
   constexpr std::array<std::string_view, 10> kNames = {
       "BASH_ENV",        "BASHOPTS",   "GCONV_PATH", "IFS", "LD_AUDIT",
       "LD_LIBRARY_PATH", "LD_PRELOAD", "PATH",       "PS4", "SHELLOPTS"};
-  return std::ranges::count(kNames, name) > 0;
+  return std::ranges::contains(kNames, name);
 }
 
 }  // namespace

@@ -147,7 +147,7 @@ class RolloutStatusCommand {
     for (const GroupReport& report : reports) {
       text::Json replicas = text::Json::array();
       for (const auto& [id, replica] : report.replicas) {
-        const bool is_lost = std::ranges::count(report.lost, id) > 0;
+        const bool is_lost = std::ranges::contains(report.lost, id);
         const std::string health = is_lost ? text::Json("lost") : text::ToJson(replica.health);
         rows.push_back({report.name, id, is_lost ? "-" : absl::StrCat(replica.revision), health,
                         replica.reason});

@@ -292,7 +292,7 @@ class Rendering {
   const std::string& LastSpellingOf(const Piece& tag, const std::string& name) const {
     const auto later = respellings_.find(tag.argument);
     const bool is_overridden = later != respellings_.end() && !later->second.empty() &&
-                               std::ranges::count(pieces_, later->second, &Piece::argument) == 0;
+                               !std::ranges::contains(pieces_, later->second, &Piece::argument);
     return is_overridden ? later->second : name;
   }
 
@@ -361,7 +361,7 @@ class Rendering {
     if (!name.is_valid) return instances;
     for (Json& instance : services_.value(name.service, Json::array())) {
       const text::Strings tags = instance.value("tags", text::Strings());
-      if (name.tag.empty() || std::ranges::count(tags, name.tag) > 0) {
+      if (name.tag.empty() || std::ranges::contains(tags, name.tag)) {
         instances.push_back(std::move(instance));
       }
     }

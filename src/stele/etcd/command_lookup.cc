@@ -56,11 +56,11 @@ constexpr auto kFormerlyAbbreviatedAndDisruptive = std::to_array<std::string_vie
      "quota delete", "reboot-lock unlock"});
 
 bool IsDisruptive(const Command& command) {
-  return std::ranges::count(kFormerlyAbbreviatedAndDisruptive, command.path) > 0;
+  return std::ranges::contains(kFormerlyAbbreviatedAndDisruptive, command.path);
 }
 
 bool WasAbbreviated(const Command& command) {
-  return IsDisruptive(command) || std::ranges::count(kFormerlyAbbreviated, command.path) > 0;
+  return IsDisruptive(command) || std::ranges::contains(kFormerlyAbbreviated, command.path);
 }
 
 std::string PathOf(const std::string& group, const std::string& word) {
@@ -95,7 +95,7 @@ std::vector<std::string> WordsAfter(const std::string& group,
   std::vector<std::string> words;
   for (const Command& command : commands) {
     const std::string word = WordAfter(group, command);
-    if (!word.empty() && std::ranges::count(words, word) == 0) words.push_back(word);
+    if (!word.empty() && !std::ranges::contains(words, word)) words.push_back(word);
   }
   return words;
 }
@@ -104,7 +104,7 @@ Lookup TakeCommand(const std::vector<Command>& commands, const FlagSet& global,
                    std::vector<std::string>* words) {
   std::string group;
   const auto is_word = [&commands](const std::string& path, const std::string& word) {
-    return std::ranges::count(WordsAfter(path, commands), word) > 0;
+    return std::ranges::contains(WordsAfter(path, commands), word);
   };
   // What to report if an abbreviation within a group leads to no command, as in `fleet up`.
   Lookup abbreviation;

@@ -26,7 +26,7 @@ constexpr auto kSynonyms = std::to_array<const char*>(
 bool AreSynonyms(const std::string& a, const std::string& b) {
   return std::ranges::any_of(kSynonyms, [&](const char* line) {
     const Strings words = absl::StrSplit(line, ' ');
-    return std::ranges::count(words, a) > 0 && std::ranges::count(words, b) > 0;
+    return std::ranges::contains(words, a) && std::ranges::contains(words, b);
   });
 }
 
@@ -61,7 +61,7 @@ std::string SuggestFlag(const Strings& words, const FlagSet& flags) {
   for (const Flag& flag : flags.flags()) known.push_back(flag.name);
   for (const std::string& word : words) {
     if (word == "--") break;
-    if (word == "--version" && std::ranges::count(known, "version") == 0) {
+    if (word == "--version" && !std::ranges::contains(known, "version")) {
       return Question({"stele version"});
     }
     if (!word.starts_with("--")) continue;

@@ -104,7 +104,7 @@ bool IsOfOtherReplica(const FleetState& state, Volume label, const std::string& 
     return false;
   }
   label.name = own[0].name;
-  return std::ranges::count(RivalsOf(state, label), own[0]) == 0;
+  return !std::ranges::contains(RivalsOf(state, label), own[0]);
 }
 
 // Volumes that were backed up together must come from one backup.
@@ -143,7 +143,7 @@ absl::StatusOr<Snapshots> LatestOfEach(const std::map<std::string, Snapshots>& b
 bool IsInnerVolume(const FleetState& state, const Volume& inner, const Volume& outer) {
   for (const Volume& copy : CopiesCalled(state, VolumeIdentity(outer), "")) {
     if (JobsWith(state, copy).empty()) continue;
-    return std::ranges::count(InnerVolumesOf(state, copy), inner.name, &Volume::name) > 0;
+    return std::ranges::contains(InnerVolumesOf(state, copy), inner.name, &Volume::name);
   }
   return outer.target.empty() && !inner.target.empty() &&
          std::ranges::find_first_of(inner.users, outer.users) != inner.users.end();
@@ -273,8 +273,8 @@ void WarnOfVolumesNotRestored(const FleetState& state, const Strings& words,
   for (const auto& [name, stored] : state.volumes) {
     const Volume& volume = stored.volume;
     if (IsActive(volume) &&
-        (IsAmong(volume.project, words) || std::ranges::count(inner, volume) > 0) &&
-        std::ranges::count(replaced, volume) == 0) {
+        (IsAmong(volume.project, words) || std::ranges::contains(inner, volume)) &&
+        !std::ranges::contains(replaced, volume)) {
       cli::Warn(
           Printable(absl::StrCat(volume.name, " on ", volume.host,
                                  " is in none of the chosen backups, and keeps its present data")));

@@ -43,7 +43,7 @@ absl::StatusOr<Strings> AddCompanions(const FleetState& state, std::vector<Volum
         const Volume& other = stored.volume;
         if (other.host != copies[0].host || !IsActive(other) ||
             !Mounts(name, job.current.spec.container, other) ||
-            std::ranges::count(copies, other) > 0) {
+            std::ranges::contains(copies, other)) {
           continue;
         }
         if (!other.path.empty()) {

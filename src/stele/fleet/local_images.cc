@@ -159,7 +159,7 @@ absl::StatusOr<std::vector<ArchivedImage>> LocalImages::Read(const std::string& 
   absl::StatusOr<std::vector<ArchivedImage>> found = ReadImageArchive(archive, directory);
   if (!found.ok()) return ImageFailure("cannot read the archive " + archive, found.status());
   const auto lacks_name = [&name](const ArchivedImage& image) {
-    return std::ranges::count(image.names, CanonicalImageName(name), CanonicalImageName) == 0;
+    return !std::ranges::contains(image.names, CanonicalImageName(name), CanonicalImageName);
   };
   if (!std::ranges::all_of(*found, lacks_name)) std::erase_if(*found, lacks_name);
   std::vector<ArchivedImage> images;

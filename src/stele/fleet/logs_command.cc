@@ -70,7 +70,7 @@ std::vector<LogSource> LogSourcesOf(const FleetState& state, const std::string& 
   const Job* job = JobNamed(state, name);
   for (const auto& [instance, host] : job == nullptr ? StringMap() : job->ended) {
     if (state.hosts.contains(host) &&
-        std::ranges::count(sources, instance, &LogSource::instance) == 0) {
+        !std::ranges::contains(sources, instance, &LogSource::instance)) {
       sources.push_back({name, instance, host, UrlOfAgent(state, host), 0, false, true});
     }
   }
@@ -324,7 +324,7 @@ Json LogsJson(const cli::Session& session, const std::string& secret, const Flee
   sources.resize(std::min(total, kMaxInstances));
   const Job* stored = JobNamed(state, job);
   const auto failed = stored == nullptr ? std::nullopt : FailedSourceOf(state, *stored);
-  if (failed && std::ranges::count(sources, failed->instance, &LogSource::instance) == 0) {
+  if (failed && !std::ranges::contains(sources, failed->instance, &LogSource::instance)) {
     sources.push_back(*failed);
   }
   Json logs = Json::array();

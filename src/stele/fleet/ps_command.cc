@@ -178,7 +178,7 @@ absl::Status RunPs(cli::Session& session, const Strings& names) {
       {"INSTANCE", "STATE", "HOST", "ADDRESS", "VERSION", "RESTARTS", "MESSAGE"}};
   Json json = {{"jobs", Json::array()}};
   for (const auto& [name, overview] : overviews) {
-    if (!names.empty() && std::ranges::count(names, name) == 0) continue;
+    if (!names.empty() && !std::ranges::contains(names, name)) continue;
     jobs.push_back(JobRow(name, overview, KnowsInstances(fleet), now));
     AddInstanceRows(name, overview, instances);
     json["jobs"].push_back(JobJson(fleet, name, overview, now));

@@ -171,7 +171,7 @@ absl::Status AddUse(const VolumeFlags& flags, const FleetState& state, const std
       continue;
     }
     for (const std::string& user : other.users) {
-      if (std::ranges::count(used.users, user) == 0) used.users.push_back(user);
+      if (!std::ranges::contains(used.users, user)) used.users.push_back(user);
     }
     other.released = true;
     other.pending = false;
@@ -259,7 +259,7 @@ absl::Status AwaitUse(cli::Session& session, const FleetState& before,
   if (!state.ok()) return awaited;
   for (const auto& [key, stored] : state->volumes) {
     if (!stored.volume.released || !state->hosts.contains(key.second) ||
-        std::ranges::count(copies, key.first, &Volume::name) == 0) {
+        !std::ranges::contains(copies, key.first, &Volume::name)) {
       continue;
     }
     const std::string instance = InstanceWith(*state, stored.volume);

@@ -177,7 +177,7 @@ absl::Status CheckReplacement(const FleetState& state, const std::vector<Volume>
   for (const Volume& copy : copies) {
     const std::vector<Volume> rivals = RivalsOf(state, copy);
     for (const Volume& rival : rivals) {
-      if (std::ranges::count(RivalsOf(state, rivals[0]), rival) > 0) continue;
+      if (std::ranges::contains(RivalsOf(state, rivals[0]), rival)) continue;
       return CommandError(absl::StrCat(
           "nothing was changed, because the replicas on ", rivals[0].host, " and ", rival.host,
           " each have their own ", copy.name,

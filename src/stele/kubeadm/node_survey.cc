@@ -88,8 +88,8 @@ bool MayBeBehind(const NodeFiles& files) {
   const auto leases = caller->client->LeaseList(caller->options);
   const auto alarms = caller->client->Alarm({}, caller->options);
   return !leases.ok() || !alarms.ok() ||
-         std::ranges::count(alarms->alarms(), etcdserverpb::CORRUPT,
-                            &etcdserverpb::AlarmMember::alarm) > 0 ||
+         std::ranges::contains(alarms->alarms(), etcdserverpb::CORRUPT,
+                               &etcdserverpb::AlarmMember::alarm) ||
          std::ranges::any_of(leases->leases(), IsKeeperMark, &etcdserverpb::LeaseStatus::id);
 }
 

@@ -137,7 +137,7 @@ std::string OwnServers(const Manifest& api, const Manifest& etcd) {
       server::SplitList(etcd.Flag("listen-client-urls") + "," + etcd.Flag("advertise-client-urls"));
   std::vector<std::string> servers = server::SplitList(FormerServers(api));
   std::erase_if(servers,
-                [&own](const std::string& url) { return std::ranges::count(own, url) == 0; });
+                [&own](const std::string& url) { return !std::ranges::contains(own, url); });
   return servers.empty() ? etcd.Flag("advertise-client-urls") : absl::StrJoin(servers, ",");
 }
 

@@ -120,7 +120,7 @@ std::set<std::string> ReplacedAmong(const std::vector<InstanceStatus>& on_host,
     const Strings siblings = DecodeDrain(drain->value.value_or("")).siblings;
     for (const InstanceStatus& each : on_host) {
       if (each.state == State::kReady && each.record.service() == lost.record.service() &&
-          std::ranges::count(siblings, each.key) == 0 && successors.insert(each.key).second) {
+          !std::ranges::contains(siblings, each.key) && successors.insert(each.key).second) {
         replaced.insert(lost.key);
         break;
       }

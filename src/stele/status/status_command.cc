@@ -56,7 +56,7 @@ class StatusCommand {
 
   std::string Text(const Survey& survey, Verdict verdict,
                    const std::optional<FleetSection>& fleet) const {
-    if (std::ranges::count(verdict.findings, "rollout", &Finding::kind) > 0) {
+    if (std::ranges::contains(verdict.findings, "rollout", &Finding::kind)) {
       verdict.headline += "; but a rollout is incomplete";
     }
     if (const auto down = std::ranges::count(verdict.findings, "service-down", &Finding::kind)) {

@@ -100,7 +100,7 @@ void AddAdoption(const client::Caller& caller, Survey* survey) {
     return;
   }
   for (const MemberState& member : survey->members) {
-    if (std::ranges::count(adoption.members(), member.id) == 0) names.push_back(NameOf(member));
+    if (!std::ranges::contains(adoption.members(), member.id)) names.push_back(NameOf(member));
   }
 }
 

@@ -124,7 +124,7 @@ bool IsEmbedded(const FieldDescriptor& field) {
                                                       "rule",
                                                       "volumeSource"};
   return field.message_type() != nullptr && !field.is_repeated() &&
-         std::ranges::count(kNames, field.name()) > 0;
+         std::ranges::contains(kNames, field.name());
 }
 
 Tree MessageTree(const Message& message);

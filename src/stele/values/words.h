@@ -10,7 +10,7 @@
 namespace stele::values {
 
 inline bool IsOneOf(std::string_view word, std::initializer_list<std::string_view> words) {
-  return std::ranges::count(words, word) > 0;
+  return std::ranges::contains(words, word);
 }
 
 // In lower case and without digits: `dbPassword2` gives "db" and "password".

@@ -58,7 +58,7 @@ stelepb::CopiedUsers UsersAfterRestore(const stelepb::CopiedUsers& point,
     const auto has_it = [&](const auto& user) {
       return storage::AuthState::HasRole(user, role.name());
     };
-    if (std::ranges::count(newest.roles(), role.name(), &authpb::Role::name) == 0 &&
+    if (!std::ranges::contains(newest.roles(), role.name(), &authpb::Role::name) &&
         std::ranges::none_of(newest.users(), has_it)) {
       *newest.add_roles() = role;
     }

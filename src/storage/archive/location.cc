@@ -34,7 +34,7 @@ absl::Status NormalizeS3(stelepb::BackupConfig* config) {
   const std::vector<std::string> parts =
       absl::StrSplit(config->url().substr(kS3Scheme.size()), '/', absl::SkipEmpty());
   if (parts.empty() || !IsMadeOf(parts[0], "-._") || absl::StrContains(config->url(), '?') ||
-      std::ranges::count(parts, "..") + std::ranges::count(parts, ".") > 0) {
+      std::ranges::contains(parts, "..") || std::ranges::contains(parts, ".")) {
     return absl::InvalidArgumentError(
         "expected s3://BUCKET/FOLDER; give the server with --s3-endpoint, and the keys with "
         "--s3-credentials-file");

@@ -29,7 +29,7 @@ std::vector<stelepb::ArchiveLoss> FindLosses(const Interval& wanted,
 std::string LossProblem(const stelepb::BackupConfig& config, const stelepb::ArchiveProof& proof) {
   std::vector<std::string> ranges;
   for (const stelepb::ArchiveLoss& loss : proof.losses()) {
-    if (std::ranges::count(config.accepted_losses(), loss.first_revision()) > 0) continue;
+    if (std::ranges::contains(config.accepted_losses(), loss.first_revision())) continue;
     ranges.push_back(absl::StrCat(loss.first_revision(), " to ", loss.last_revision(),
                                   " of archive ", loss.archive_id()));
   }

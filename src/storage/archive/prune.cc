@@ -14,7 +14,7 @@ absl::StatusOr<PrunePlan> PlanRemoval(const Inventory& inventory, const std::str
   const std::vector<std::string> kept =
       inventory.Candidates(inventory.lineage.origins.at(id).family());
   const Standing standing = inventory.lineage.Standings().at(id);
-  if (kept.empty() || std::ranges::count(kept, id) > 0 || standing == Standing::kProduction ||
+  if (kept.empty() || std::ranges::contains(kept, id) || standing == Standing::kProduction ||
       standing == Standing::kDisputed) {
     return absl::FailedPreconditionError(
         absl::StrCat("archive ", id,

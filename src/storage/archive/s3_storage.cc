@@ -95,7 +95,7 @@ class S3Storage final : public ObjectStorage {
           object.status().message(), "; listing is refused too, so allow s3:GetObject and ",
           "s3:ListBucket for the prefix ", options_.prefix, "*"));
     }
-    if (std::ranges::count(*listed, name) > 0) return Send(request);  // it may be new
+    if (std::ranges::contains(*listed, name)) return Send(request);  // it may be new
     return absl::NotFoundError(
         absl::StrCat("s3://", options_.bucket, "/", request.key, " does not exist"));
   }
@@ -131,7 +131,7 @@ class S3Storage final : public ObjectStorage {
       STELE_TRY_ASSIGN(const std::string xml, Send({"GET", "", query}));
       STELE_TRY_ASSIGN(const S3Listing page, ParseS3Listing(xml));
       for (const std::string& key : page.*part) {
-        if (hides_cold_objects && std::ranges::count(page.cold_keys, key) > 0 &&
+        if (hides_cold_objects && std::ranges::contains(page.cold_keys, key) &&
             !key.starts_with(options_.prefix + kLineageFolder)) {
           continue;
         }

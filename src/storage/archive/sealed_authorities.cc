@@ -55,8 +55,9 @@ absl::StatusOr<std::vector<stelepb::SettingChange>> SettingsFor(const SealedAuth
   const pki::Registry registry = pki::Registry::Of(restored.Settings("pki/"));
   // A leader of release 0.3.0 continues the archive, and does not seal new CAs.
   if (registry.version > sealed.index &&
-      std::ranges::count(sealed.state.keys(), pki::IdOf(pki::SignerOfClients(registry.authorities)),
-                         &stelepb::AuthorityKeys::authority_id) == 0) {
+      !std::ranges::contains(sealed.state.keys(),
+                             pki::IdOf(pki::SignerOfClients(registry.authorities)),
+                             &stelepb::AuthorityKeys::authority_id)) {
     return absl::FailedPreconditionError(
         "the cluster replaced its CAs after they were last archived");
   }

@@ -14,7 +14,7 @@ absl::StatusOr<ProofResult> Examine(const Archive& archive, const Suspect& suspe
   result.proof.clear_config_version();
   if (suspect.archive_id != archive.id()) {
     // The proof has the keys of the ancestors, and keeps only those names that it cannot read.
-    if (std::ranges::count(last.damaged_earlier(), suspect.Path()) == 0 &&
+    if (!std::ranges::contains(last.damaged_earlier(), suspect.Path()) &&
         last.damaged_earlier_size() < kDamagedObjectsMax) {
       result.proof.add_damaged_earlier(suspect.Path());
     }
@@ -36,11 +36,11 @@ void Suspects::Collect(const Lineage& lineage, const stelepb::BackupProgress& pr
   const std::vector<Origin> line = lineage.Ancestry(progress.archive_id());
   for (const std::string& name : lineage.names) {
     const std::optional<Suspect> suspect = SuspectOf(name);
-    if (!suspect || std::ranges::count(line, suspect->archive_id, &Origin::id) == 0) continue;
+    if (!suspect || !std::ranges::contains(line, suspect->archive_id, &Origin::id)) continue;
     const bool is_known =
         suspect->archive_id == progress.archive_id()
             ? !catalog.Has(suspect->name)
-            : std::ranges::count(progress.proof().damaged_earlier(), suspect->Path()) > 0;
+            : std::ranges::contains(progress.proof().damaged_earlier(), suspect->Path());
     notes_.emplace(name, Note{*suspect, is_known ? State::kSettled : State::kNew});
   }
 }

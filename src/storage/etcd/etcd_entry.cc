@@ -28,8 +28,7 @@ std::uint32_t FirstFieldAfterId(const std::string& data) {
 bool ParseV2(const std::string& bytes, etcdfilespb::V2Request* request) {
   constexpr std::array<std::string_view, 7> kMethods = {"PUT",  "POST", "DELETE", "QGET",
                                                         "SYNC", "GET",  "HEAD"};
-  return request->ParseFromString(bytes) &&
-         std::ranges::find(kMethods, request->method()) != kMethods.end();
+  return request->ParseFromString(bytes) && std::ranges::contains(kMethods, request->method());
 }
 
 }  // namespace
