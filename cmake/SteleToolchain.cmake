@@ -33,3 +33,13 @@ function(stele_install_program target)
   target_link_options(${target} PRIVATE ${STELE_RUNTIME_OPTIONS})
   install(TARGETS ${target} ${ARGN})
 endfunction()
+
+# A libstdc++ that was configured for glibc before 2.30, as conda-forge's is, ends timed waits by the
+# wall clock. Setting the clock back would then delay heartbeats and lease renewals. These macros
+# affect only its headers.
+include(CheckCXXSymbolExists)
+check_cxx_symbol_exists(_GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT condition_variable STELE_HAS_STEADY_WAITS)
+if(NOT STELE_HAS_STEADY_WAITS)
+  add_compile_definitions(_GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT=1 _GLIBCXX_USE_PTHREAD_MUTEX_CLOCKLOCK=1
+    _GLIBCXX_USE_PTHREAD_RWLOCK_CLOCKLOCK=1)
+endif()
