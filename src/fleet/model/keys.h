@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "src/command/records/fleet_root.h"
+#include "src/command/fleet_root.h"
 
 namespace stele::fleet {
 

@@ -13,8 +13,8 @@
 #include "src/base/pki/token.h"
 #include "src/base/status_macros.h"
 #include "src/command/discovery/service.h"
+#include "src/command/fleet_root.h"
 #include "src/command/listing.h"
-#include "src/command/records/fleet_root.h"
 #include "src/stele/cluster/commands.h"
 #include "src/stele/cluster/registry.h"
 

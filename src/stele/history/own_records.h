@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "src/base/service_names.h"
-#include "src/command/records/fleet_root.h"
+#include "src/command/fleet_root.h"
 
 namespace stele::history {
 
