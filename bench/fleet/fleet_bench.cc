@@ -261,4 +261,5 @@ void Main(const Strings& arguments) {
 }  // namespace
 }  // namespace stele::fleet
 
+// NOLINTNEXTLINE(bugprone-exception-escape): nlohmann::json throws only for an impossible type
 int main(int argc, char** argv) { stele::fleet::Main({argv + 1, argv + argc}); }

@@ -1,4 +1,5 @@
 // What tools/dev/tidy.py precompiles for clang-tidy.
+#define GTEST_HAS_PTHREAD 1
 #define SPDLOG_COMPILED_LIB 1
 #define SPDLOG_FMT_EXTERNAL 1
 

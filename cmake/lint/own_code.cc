@@ -1,47 +1,43 @@
-// A clang-tidy plugin: all checks look at our own declarations only. Version 14 walks every
-// declaration of every system header once for each check and then drops what it found there, which
-// is most of the time a file takes.
-#include <clang-tidy/ClangTidyCheck.h>
-#include <clang-tidy/ClangTidyModule.h>
-#include <clang-tidy/ClangTidyModuleRegistry.h>
+// A plugin for clang-tidy: all checks look at our own declarations only. Some checks walk every
+// declaration of every system header and then drop what they found there, which is most of the time
+// a file takes.
+#include <clang/AST/ASTConsumer.h>
 #include <clang/AST/ASTContext.h>
-#include <clang/ASTMatchers/ASTMatchFinder.h>
+#include <clang/Frontend/FrontendPluginRegistry.h>
 
+#include <memory>
+#include <string>
 #include <vector>
 
 namespace {
 
-// The root of the tree is matched before its children are visited, and the visit asks for the scope
-// only then.
-class OwnCodeOnly : public clang::tidy::ClangTidyCheck {
+class OwnCodeOnly : public clang::ASTConsumer {
  public:
-  using ClangTidyCheck::ClangTidyCheck;
-
-  void registerMatchers(clang::ast_matchers::MatchFinder* finder) override {
-    finder->addMatcher(clang::ast_matchers::translationUnitDecl().bind("unit"), this);
-  }
-
-  void check(const clang::ast_matchers::MatchFinder::MatchResult& result) override {
+  void HandleTranslationUnit(clang::ASTContext& context) override {
+    const clang::SourceManager& sources = context.getSourceManager();
     std::vector<clang::Decl*> own;
-    for (clang::Decl* declaration :
-         result.Nodes.getNodeAs<clang::TranslationUnitDecl>("unit")->noload_decls()) {
-      const clang::SourceLocation at =
-          result.SourceManager->getExpansionLoc(declaration->getLocation());
-      if (at.isValid() && !result.SourceManager->isInSystemHeader(at)) own.push_back(declaration);
+    for (clang::Decl* declaration : context.getTranslationUnitDecl()->noload_decls()) {
+      const clang::SourceLocation at = sources.getExpansionLoc(declaration->getLocation());
+      if (at.isValid() && !sources.isInSystemHeader(at)) own.push_back(declaration);
     }
     // An empty scope would mean everything, and so would one that is the root alone.
-    if (!own.empty()) result.Context->setTraversalScope(own);
+    if (!own.empty()) context.setTraversalScope(own);
   }
 };
 
-class SteleModule : public clang::tidy::ClangTidyModule {
+class BeforeChecks : public clang::PluginASTAction {
  public:
-  void addCheckFactories(clang::tidy::ClangTidyCheckFactories& factories) override {
-    factories.registerCheck<OwnCodeOnly>("stele-own-code-only");
+  std::unique_ptr<clang::ASTConsumer> CreateASTConsumer(clang::CompilerInstance&,
+                                                        llvm::StringRef) override {
+    return std::make_unique<OwnCodeOnly>();
   }
+  bool ParseArgs(const clang::CompilerInstance&, const std::vector<std::string>&) override {
+    return true;
+  }
+  ActionType getActionType() override { return AddBeforeMainAction; }
 };
+
+const clang::FrontendPluginRegistry::Add<BeforeChecks> kAdd("stele-own-code-only",
+                                                            "Narrows what the checks look at.");
 
 }  // namespace
-
-static clang::tidy::ClangTidyModuleRegistry::Add<SteleModule> const kAdd(
-    "stele-module", "Narrows what the other checks look at.");

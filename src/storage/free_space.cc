@@ -92,7 +92,7 @@ std::optional<bool> TakesBytes(const std::string& path, std::size_t bytes) {
   const std::string zeros(bytes, '\0');
   const ssize_t written = ::write(file.get(), zeros.data(), bytes);
   if (written < 0 && errno != ENOSPC && errno != EDQUOT) return std::nullopt;
-  return written == static_cast<ssize_t>(bytes);
+  return std::cmp_equal(written, bytes);
 }
 
 }  // namespace

@@ -3,7 +3,7 @@
 
 # CI lints the files that were added after this commit.
 readonly LINT_BASE=5146d83
-readonly LINT_JS_PACKAGES=(eslint@9.39.1 @eslint/js@9.39.1 globals@16.5.0 typescript@5.9.3)
+readonly LINT_JS_PACKAGES=(eslint@10.17.0 @eslint/js@10.0.1 globals@17.16.0 typescript@7.1.2)
 
 own_sources() { find src examples tests bench tools -name '*.cc' -o -name '*.h' | sort; }
 
@@ -18,11 +18,11 @@ format() {
 
 # What only `lint` needs: headers to build a plugin of clang-tidy's that spares it the system's.
 lint_plugin() {
-  local plugin=build/lint/own_code.so source=cmake/lint/own_code.cc include=/usr/lib/llvm-14/include
-  [[ -d $include/clang-tidy ]] || tools/dev/install_packages libclang-14-dev
+  local plugin=build/lint/own_code.so source=cmake/lint/own_code.cc include=/usr/lib/llvm-22/include
+  [[ -d $include/clang && -d $include/llvm ]] || tools/dev/install_packages libclang-22-dev llvm-22-dev
   [[ $plugin -nt $source ]] && return
   mkdir -p build/lint
-  step "Compiling $plugin" ccache c++ -std=c++17 -O1 -fPIC -fno-rtti -isystem "$include" \
+  step "Compiling $plugin" ccache c++ -std=c++23 -O1 -fPIC -fno-rtti -isystem "$include" \
     -c "$source" -o "$plugin.o"
   c++ -shared "$plugin.o" -o "$plugin"
 }
@@ -110,7 +110,7 @@ lint_new() {
       *.sh) scripts+=("$file") ;;
     esac
   done < <(new_files)
-  ((${#javascript[@]} == 0)) || install_npm
+  ((${#javascript[@]} == 0)) || require_node
   # clang-tidy's preparation uses one CPU, so the other linters run beside it.
   local log=build/lint/others.log code=0
   mkdir -p build/lint

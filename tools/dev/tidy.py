@@ -26,8 +26,10 @@ CONFIGURATION = [".clang-tidy", "cmake/lint/own_code.cc", __file__]
 # precompiled header needs the same optimisation level and threading everywhere.
 NOT_FOR_CLANG = re.compile(
     r"^\S*ccache |-include \S*cmake_pch\.hxx|-Winvalid-pch| -O\d| -o \S+ -c \S+$"
-    r"|-Wno-(restrict|stringop-overflow|subobject-linkage)")
-COMMON_FLAGS = ["-std=c++20", "-pthread", "-fstack-protector-strong", "-D_GLIBCXX_ASSERTIONS"]
+    r"|-Wno-subobject-linkage|-munroll-only-small-loops|-mvzeroupper")
+LIBGCC = pathlib.Path(subprocess.getoutput("${CXX:-c++} -print-libgcc-file-name"))
+COMMON_FLAGS = ["-std=c++23", "-pthread", "-fstack-protector-strong", "-D_GLIBCXX_ASSERTIONS",
+                "-Wno-cpp", f"--gcc-install-dir={LIBGCC.parent}"]
 NOISE = re.compile(r"^(.*warnings? generated|Suppressed|Use -).*\n", re.M)
 UNUSED_DAYS_MAX = 30
 
@@ -107,7 +109,7 @@ class LibraryHeaders:
     """The precompiled header. Parsing these takes longer than checking a typical file."""
 
     def __init__(self, directory: pathlib.Path) -> None:
-        self.command = ["clang++-14", "-x", "c++-header", *COMMON_FLAGS, "-isystem",
+        self.command = ["clang++-22", "-x", "c++-header", *COMMON_FLAGS, "-isystem",
                         str(directory.parent / "gen"), LIBRARY_HEADERS]
         self.digest = content_digest(
             dependencies(subprocess.check_output([*self.command, "-M"], text=True)))
@@ -120,8 +122,8 @@ class LibraryHeaders:
 def tidy(name: str, flags: list[str], depfile: pathlib.Path) -> str:
     """Returns the findings."""
     done = subprocess.run(
-        ["clang-tidy", "--quiet", f"--load={PLUGIN}", "--checks=stele-own-code-only",
-         "--warnings-as-errors=*", name, "--", *flags, f"-Wp,-MD,{depfile}"],
+        ["clang-tidy-22", "--quiet", f"--load={PLUGIN}", "--warnings-as-errors=*", name, "--",
+         *flags, f"-Wp,-MD,{depfile}"],
         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
     return f"{NOISE.sub('', done.stdout)}FAILED: {name}" if done.returncode else ""
 
@@ -131,7 +133,7 @@ def main(compile_commands: str, directory: str, jobs: str, *files: str) -> int:
     clean = CleanResults(cache / "stele/tidy")
     work = pathlib.Path(directory).resolve()
     headers = LibraryHeaders(work)
-    version = re.findall(r"version \S+", subprocess.getoutput("clang-tidy --version"))
+    version = re.findall(r"version \S+", subprocess.getoutput("clang-tidy-22 --version"))
     setup = [*version, content_digest(CONFIGURATION), headers.digest]
     flags = read_flags(compile_commands, list(files))
     keys = {name: digest([*setup, name, file_digest(name), *flags[name]]) for name in flags}

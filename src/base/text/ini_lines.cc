@@ -86,8 +86,9 @@ class IniLineReader {
     if (dialect_ != nullptr && dialect_->joint) JoinContinuedLines(text);
     if (dialect_ != nullptr && dialect_->collapses_blanks) absl::RemoveExtraAsciiWhitespace(&text);
     absl::StripAsciiWhitespace(&text);
-    if (!text.empty())
+    if (!text.empty()) {
       lines_.push_back({number, section_, folder_, std::move(text), "", is_deeper});
+    }
     if (lines_.size() > kIniValuesMax) report_.Error(place_, "too many values; split the file");
   }
 

@@ -46,7 +46,7 @@ std::optional<size_t> MinuteOfDay(const std::string& text) {
   size_t hour = 0;
   size_t minute = 0;
   if (parts.size() != 2 || !absl::SimpleAtoi(parts[0], &hour) ||
-      !absl::SimpleAtoi(parts[1], &minute) || hour > 24 || minute > (hour == 24 ? 0 : 59)) {
+      !absl::SimpleAtoi(parts[1], &minute) || hour > 24 || minute > (hour == 24 ? 0UZ : 59UZ)) {
     return std::nullopt;
   }
   return hour * 60 + minute;

@@ -43,7 +43,7 @@ void AddSlowRead(const std::string& path, const ClientPorts& ports, MethodRows* 
   rows->AddUnary<Request>(
       path, ports.facts,
       [respond, reader = ports.reader, large = ports.large_answers](
-          const std::shared_ptr<Call>& call, std::shared_ptr<const Request> request) {
+          const std::shared_ptr<Call>& call, const std::shared_ptr<const Request>& request) {
         reader->Linearizable(
             [respond, large, call, request](const absl::StatusOr<Reader::View>& view) {
               if (!view.ok()) return call->Finish(view.status());

@@ -21,7 +21,7 @@ void ReplyAsOfNow(const ClientPorts& ports, Call* call, Response* response) {
 // `fill(&response)` may wait for the disk or take a millisecond, so it runs off the event loop.
 template <class Request, class Response, class Fill>
 void AddDescription(const char* path, const std::shared_ptr<const ClientPorts>& ports,
-                    MethodRows* rows, Fill fill) {
+                    MethodRows* rows, const Fill& fill) {
   rows->AddUnary<Request>(
       path, ports->facts,
       [ports, fill](const std::shared_ptr<Call>& call, std::unique_ptr<Request> /*request*/) {

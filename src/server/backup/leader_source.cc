@@ -43,8 +43,8 @@ bool LeaderSource::Leads() const {
 
 absl::StatusOr<LeaderSource::State> LeaderSource::Confirm() {
   const std::int64_t seen_ms = *member_.source_seen_ms;
-  const absl::StatusOr<Reader::View> view =
-      Await<Reader::View>([this](auto done) { member_.reader->Linearizable(std::move(done)); });
+  const absl::StatusOr<Reader::View> view = Await<Reader::View>(
+      [this](const auto& done) { member_.reader->Linearizable(std::move(done)); });
   if (!Leads()) return absl::AbortedError("this member no longer leads");
   if (!view.ok()) return view.status();
   if ((*view)->history_id() == 0) return absl::AbortedError("the cluster has no history ID yet");
@@ -59,7 +59,7 @@ absl::StatusOr<LeaderSource::State> LeaderSource::Confirm() {
 absl::StatusOr<std::vector<raft::Entry>> LeaderSource::Entries(std::uint64_t first,
                                                                std::uint64_t last,
                                                                std::uint64_t bytes_max) {
-  return Await<std::vector<raft::Entry>>([&](auto done) {
+  return Await<std::vector<raft::Entry>>([&](const auto& done) {
     // The core also has the committed entries that this member has not synced yet.
     member_.raft->Post(NodeInput{[=](const raft::RawNode& node) {
       std::vector<raft::Entry> entries;
@@ -75,7 +75,7 @@ absl::StatusOr<std::vector<raft::Entry>> LeaderSource::Entries(std::uint64_t fir
 
 std::uint64_t LeaderSource::BytesAfter(std::uint64_t index) {
   const raft::Index applied{member_.apply->applied_index()};
-  const auto ask = [&](auto done) {
+  const auto ask = [&](const auto& done) {
     member_.raft->Post(
         LogInput{[=](const storage::LogStore& log) { done(log.DataBytes({index}, applied)); }});
   };
@@ -88,33 +88,35 @@ absl::StatusOr<archive::LocalCheckpoint> LeaderSource::MakeCheckpoint() {
     return absl::UnavailableError("the leader has too little disk space for a checkpoint");
   }
   const std::string dir = absl::StrCat(member_.store_dir, "/archive-", NewId());
-  absl::StatusOr<archive::LocalCheckpoint> made = Await<archive::LocalCheckpoint>([&](auto done) {
-    member_.apply->MakeSnapshot(dir, [done, dir, seen_ms = member_.source_seen_ms->load()](
-                                         const absl::StatusOr<ApplyLoop::StoreCopy>& copy) {
-      if (!copy.ok()) return done(copy.status());
-      const Reader::View& view = copy->view;
-      if (view->follow().copy().has_load()) {
-        return done(absl::UnavailableError("a snapshot of the followed cluster is being loaded"));
-      }
-      archive::LocalCheckpoint local;
-      local.dir = dir;
-      local.confirmed_ms = archive::ConfirmedMs(*view, seen_ms);
-      local.checkpoint = {{copy->last.index.value, copy->unix_ms, view->current_revision()},
-                          std::max<std::int64_t>(view->compact_revision(), 0)};
-      local.digest = view->digest();
-      for (const stelepb::MemberRecord& each : view->Members()) {
-        local.members.push_back(
-            absl::StrCat(each.name(), "=", absl::StrJoin(each.peer_urls(), " ")));
-      }
-      done(std::move(local));
-    });
-  });
+  absl::StatusOr<archive::LocalCheckpoint> made =
+      Await<archive::LocalCheckpoint>([&](const auto& done) {
+        member_.apply->MakeSnapshot(dir, [done, dir, seen_ms = member_.source_seen_ms->load()](
+                                             const absl::StatusOr<ApplyLoop::StoreCopy>& copy) {
+          if (!copy.ok()) return done(copy.status());
+          const Reader::View& view = copy->view;
+          if (view->follow().copy().has_load()) {
+            return done(
+                absl::UnavailableError("a snapshot of the followed cluster is being loaded"));
+          }
+          archive::LocalCheckpoint local;
+          local.dir = dir;
+          local.confirmed_ms = archive::ConfirmedMs(*view, seen_ms);
+          local.checkpoint = {{copy->last.index.value, copy->unix_ms, view->current_revision()},
+                              std::max<std::int64_t>(view->compact_revision(), 0)};
+          local.digest = view->digest();
+          for (const stelepb::MemberRecord& each : view->Members()) {
+            local.members.push_back(
+                absl::StrCat(each.name(), "=", absl::StrJoin(each.peer_urls(), " ")));
+          }
+          done(std::move(local));
+        });
+      });
   if (!made.ok() && !absl::IsCancelled(made.status())) files()->RemoveTree(dir).IgnoreError();
   return made;
 }
 
 absl::Status LeaderSource::Record(const stelepb::BackupProgress& progress) {
-  const absl::StatusOr<std::uint64_t> version = Await<std::uint64_t>([&](auto done) {
+  const absl::StatusOr<std::uint64_t> version = Await<std::uint64_t>([&](const auto& done) {
     ProposeSetting(
         member_.proposer,
         SettingPut(archive::kProgressSetting, progress.SerializeAsString(), progress_version_),

@@ -41,7 +41,7 @@ void ResumeLeases(const LeaseCheckpoint& checkpoint, absl::Duration start,
                   LeaseDeadlines* deadlines) {
   for (const LeaseCheckpoint::Entry& entry : checkpoint.entries) {
     const LeaseDeadlines::Lease* const lease = deadlines->Find(entry.id);
-    if (lease != nullptr && lease->ttl_seconds == entry.ttl_seconds &&
+    if (lease != nullptr && std::cmp_equal(lease->ttl_seconds, entry.ttl_seconds) &&
         lease->grant_index <= checkpoint.index.value) {
       deadlines->Resume(entry.id, start + absl::Seconds(entry.remaining_seconds));
     }

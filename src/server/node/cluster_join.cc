@@ -84,7 +84,7 @@ AdmissionSurroundings ClusterJoin::WayToOthers() const {
   question.set_apply_rule(static_cast<std::uint32_t>(apply_rule_));
   AdmissionSurroundings deps;
   deps.others = [this] { return peers_.transport().Peers(); };
-  deps.ask = [this, question](raft::NodeId peer, auto done) {
+  deps.ask = [this, question](raft::NodeId peer, const auto& done) {
     peers_.transport().AskAdmission(peer, question, [this, peer, done](auto answer) {
       if (answer.ok()) {
         const HistoryConflict sender{.peer = peer, .has_leader = answer->knows_leader};

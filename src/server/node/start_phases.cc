@@ -135,6 +135,7 @@ class StartPhases {
   Configuration configuration_;  // Open passes it to the process
   ClusterMember* member_ = nullptr;
   std::string_view activity_ = "looking for the cluster";
+  // NOLINTNEXTLINE(bugprone-capturing-this-in-member-variable): the object is never copied
   const std::function<bool()> give_up_ = [this] {
     return process_.is_stop_asked(activity_, /*advances=*/false);
   };

@@ -289,7 +289,7 @@ class Rendering {
   }
 
   // A template that names both spellings means two keys.
-  const std::string& LastSpellingOf(const Piece& tag, const std::string& name) const {
+  std::string LastSpellingOf(const Piece& tag, const std::string& name) const {
     const auto later = respellings_.find(tag.argument);
     const bool is_overridden = later != respellings_.end() && !later->second.empty() &&
                                !std::ranges::contains(pieces_, later->second, &Piece::argument);

@@ -114,8 +114,8 @@ class LogReader {
   // instance has no container.
   absl::Status Read(const LogSource& source, const LogsFlags& flags, int64_t& lines) const {
     STELE_TRY_ASSIGN(const auto agent, AgentClient::For(source.url, session_.flags(), secret_));
-    if (flags.follow) (agent)->http().set_read_timeout(20L * 24 * 3600);
-    if (flags.kept != nullptr) (agent)->http().set_read_timeout(5);
+    if (flags.follow) agent->http().set_read_timeout(20L * 24 * 3600);
+    if (flags.kept != nullptr) agent->http().set_read_timeout(5);
     int code = 0;
     int64_t seen = 0;
     std::string pending;

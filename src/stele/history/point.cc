@@ -1,6 +1,7 @@
 #include "src/stele/history/point.h"
 
 #include <optional>
+#include <utility>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -94,7 +95,7 @@ absl::StatusOr<Target> ResolveTarget(const Caller& caller, const KeyRange& range
 }
 
 absl::Status FutureRevisionError(std::int64_t revision, std::int64_t newest) {
-  const bool may_be_seconds = revision >= 1'000'000'000 && revision <= UINT32_MAX;
+  const bool may_be_seconds = revision >= 1'000'000'000 && std::in_range<std::uint32_t>(revision);
   return absl::OutOfRangeError(
       absl::StrCat("revision ", revision, " does not exist yet; the newest is ", newest,
                    may_be_seconds ? absl::StrCat("; write Unix time as @", revision) : ""));

@@ -73,7 +73,7 @@ class Keeper {
       for (signalfd_siginfo info = {}; read(signals.get(), &info, sizeof(info)) > 0;) {
         if (std::cmp_equal(info.ssi_signo, DeadlineSignal())) {
           TerminateNow();
-        } else if (info.ssi_code == SI_USER && static_cast<pid_t>(info.ssi_pid) == program_) {
+        } else if (info.ssi_code == SI_USER && std::cmp_equal(info.ssi_pid, program_)) {
           // With `kill $PPID`, a script means the supervisor.
           SignalSupervisor(static_cast<int>(info.ssi_signo));
         }

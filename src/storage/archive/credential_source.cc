@@ -69,8 +69,8 @@ Text ReadToken(const std::string& path) {
 Text AskSource(const S3Options& options, const SourceRequest& request) {
   STELE_TRY_ASSIGN(const auto client, curl::Client::Create());
   client->Set(CURLOPT_CUSTOMREQUEST, request.method);
-  if (!request.form.empty()) (client)->Set(CURLOPT_POSTFIELDS, request.form.c_str());
-  if (request.is_local) (client)->Set(CURLOPT_NOPROXY, "*");
+  if (!request.form.empty()) client->Set(CURLOPT_POSTFIELDS, request.form.c_str());
+  if (request.is_local) client->Set(CURLOPT_NOPROXY, "*");
   std::string body;
   const absl::Time deadline = server::MonotonicNow() + kSourceTimeout;
   const curl::Outcome outcome = client->Perform(

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <memory>
 #include <string_view>
+#include <utility>
 
 #include "google/protobuf/io/coded_stream.h"
 #include "google/protobuf/wire_format_lite.h"
@@ -74,7 +75,7 @@ std::optional<std::size_t> UnpackTxn(Command* command) {
   const auto txn = std::make_unique_for_overwrite<char[]>(size);
   const int written = LZ4_decompress_safe(block.data(), txn.get(), static_cast<int>(block.size()),
                                           static_cast<int>(size));
-  if (written != static_cast<std::int64_t>(size) ||
+  if (std::cmp_not_equal(written, size) ||
       !ParseDeepMessage({txn.get(), size}, kCommandDepthMax, command->mutable_txn())) {
     return std::nullopt;
   }

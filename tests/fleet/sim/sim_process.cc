@@ -61,13 +61,14 @@ void SimProcess::CallStore(std::function<Result()> work, std::function<void(Resu
   };
   Deliver(kStoreTimeout, [answer] { answer(absl::DeadlineExceededError("no answer")); });
   if (host_.is_cut_off) return;
-  time_.After(host_.Delay(1, 10), [weak = weak_from_this(), &store = store_, work, answer] {
-    if (!store.is_up()) return;
-    const Result result = work();
-    const auto self = weak.lock();
-    if (self == nullptr || self->host_.is_cut_off) return;
-    self->Deliver(self->host_.Delay(1, 10), [answer, result] { answer(result); });
-  });
+  time_.After(host_.Delay(1, 10),
+              [weak = weak_from_this(), &store = store_, work = std::move(work), answer] {
+                if (!store.is_up()) return;
+                const Result result = work();
+                const auto self = weak.lock();
+                if (self == nullptr || self->host_.is_cut_off) return;
+                self->Deliver(self->host_.Delay(1, 10), [answer, result] { answer(result); });
+              });
 }
 
 void SimProcess::Grant(int64_t ttl_seconds, std::function<void(absl::StatusOr<int64_t>)> done) {
@@ -124,7 +125,8 @@ void SimProcess::CallEngine(absl::Duration delay, std::function<Result()> work,
                             std::function<void(Result)> done) {
   const bool was_up = host_.is_engine_up;
   time_.After(was_up ? delay : absl::Milliseconds(1),
-              [weak = weak_from_this(), &host = host_, boot = host_.booted_at, was_up, work, done] {
+              [weak = weak_from_this(), &host = host_, boot = host_.booted_at, was_up,
+               work = std::move(work), done = std::move(done)] {
                 if (host.booted_at != boot) return;
                 const Result down = absl::UnavailableError("the engine does not answer");
                 const Result result = was_up ? work() : down;

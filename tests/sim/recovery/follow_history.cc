@@ -101,7 +101,8 @@ class FollowHistory {
     if (!machine->is_ready()) return;
     machine->daemon()->Post([daemon = machine->daemon(), request] {
       server::Replica& replica = daemon->member().replica();
-      server::AnswerFollowRequest(&replica.reads(), &replica.proposals(), request, [](auto) {});
+      server::AnswerFollowRequest(&replica.reads(), &replica.proposals(), request,
+                                  [](const auto&) {});
     });
   }
 

@@ -212,7 +212,7 @@ int AnswersTo(const std::string& source, const std::string& server, bool over_tc
 TEST_F(DnsServerTest, ADistantClientThatAsksALotIsSentToTcp) {
   // Only this thread, and the threads and processes that it starts, enter the namespace.
   std::thread([this] {
-    // NOLINTNEXTLINE(cert-env33-c,concurrency-mt-unsafe): a fixed command
+    // NOLINTNEXTLINE(bugprone-command-processor): a fixed command
     if (unshare(CLONE_NEWNET) != 0 || std::system("ip link set lo up && ip route add local "
                                                   "198.51.100.0/24 dev lo") != 0) {
       GTEST_SKIP() << "cannot set up a network namespace";
