@@ -24,7 +24,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND NOT STELE_SANITIZE AND NOT STELE_CLIEN
     string(REGEX MATCHALL "\n_[A-Za-z0-9_]+" symbols "\n${symbols}")
     set(exports ${PROJECT_BINARY_DIR}/gen/runtime_symbols.txt)
     file(CONFIGURE OUTPUT ${exports} CONTENT "{${symbols};\n};\n")
-    set(STELE_RUNTIME_OPTIONS -static-libstdc++ LINKER:--dynamic-list=${exports})
+    set(STELE_RUNTIME_OPTIONS -static-libstdc++ LINKER:--dynamic-list=${exports},--undefined-version)
   endblock()
 endif()
 

@@ -1,4 +1,4 @@
-# Cross-compiles for arm64 with Debian's cross compiler and its :arm64 packages.
+# Cross-compiles for arm64 with a cross compiler and Debian's :arm64 packages.
 # docs/testing/building.md has the commands.
 set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)

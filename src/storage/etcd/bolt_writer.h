@@ -60,7 +60,8 @@ class BoltWriter {
   std::vector<Level> other_levels_;
   std::string other_last_key_;
   std::map<std::string, std::uint64_t> roots_;  // by bucket
-  std::uint64_t next_page_;  // NOLINT(modernize-use-default-member-init): by a private constant
+  // NOLINTNEXTLINE(modernize-use-default-member-init): its constant is in the source file
+  std::uint64_t next_page_;
   std::string unwritten_;  // the pages before next_page_
 };
 
