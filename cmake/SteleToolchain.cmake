@@ -11,6 +11,10 @@ cmake_path(GET libgcc PARENT_PATH gcc_directory)
 cmake_path(NORMAL_PATH gcc_directory)
 set(STELE_GCC_FOR_CLANG --gcc-install-dir=${gcc_directory})
 
+# Debian's GCC passes these by itself. Without them, the programs would load libraries that they do
+# not use, and their debugging symbols could not be found.
+add_link_options(LINKER:--as-needed,--build-id,--hash-style=gnu)
+
 # The installed programs contain libstdc++, because the hosts that run them have an older one.
 # Debian's C++ libraries still load that one. The programs export the symbols of their copy, so that
 # all code in the process uses the same locales, streams and exception state.

@@ -158,9 +158,9 @@ absl::StatusOr<std::string> ConfigurationWithStele(const std::string& text,
   }
   const bool has_map_of_flags = TextAt(configuration, {"apiVersion"}).ends_with("/v1beta3");
   Tree& local = MakeField(configuration, {"etcd", "local"});
-  const std::size_t name = image.find(kImageName);
-  SetText(MakeField(local, {"imageRepository"}), image.substr(0, name));
-  SetText(MakeField(local, {"imageTag"}), image.substr(name + sizeof(kImageName) - 1));
+  const std::size_t name_at = image.find(kImageName);
+  SetText(MakeField(local, {"imageRepository"}), image.substr(0, name_at));
+  SetText(MakeField(local, {"imageTag"}), image.substr(name_at + sizeof(kImageName) - 1));
   Tree& flags = MakeField(local, {"extraArgs"});
   const auto set = [&](const std::string& name, const std::string& value) {
     if (has_map_of_flags) return SetText(MakeField(flags, {name}), value);
