@@ -133,6 +133,8 @@ void Front::RunOn(EventLoop* loop, const std::function<void()>& step) {
     return;
   }
   ran.wait();
+  // The thread sanitizer sees this load, but not those that wait() makes inside libstdc++.
+  STELE_CHECK(ran.try_wait());
 }
 
 void Front::CloseListeners() {
