@@ -11,6 +11,7 @@
 #include "src/stele/delivery/rollout_survey.h"
 #include "src/stele/follow/commands.h"
 #include "src/stele/history/commands.h"
+#include "src/stele/kubeadm/command.h"
 #include "src/stele/quota/commands.h"
 #include "src/stele/service/commands.h"
 #include "src/stele/status/commands.h"
@@ -19,7 +20,6 @@
 #include "src/stele/fleet/commands.h"
 #include "src/stele/fleet/console_calls.h"
 #include "src/stele/fleet/status_section.h"
-#include "src/stele/kubeadm/command.h"
 #endif
 
 namespace stele::cli {
