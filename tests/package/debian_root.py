@@ -141,6 +141,14 @@ class DebianRoot:
         """Nobody watches here: tests/process/operations/service_manager_test.py has the signs of life."""
 
 
+def _is_systemd(pid):
+    """systemd-nspawn's first child only prepares the namespaces, and exits."""
+    try:
+        return pathlib.Path(f"/proc/{pid}/comm").read_text() == "systemd\n"
+    except (FileNotFoundError, ProcessLookupError):
+        return False
+
+
 class BootedRoot(DebianRoot):
     """The same with systemd as first process, which starts, watches and confines the service."""
 
@@ -158,7 +166,7 @@ class BootedRoot(DebianRoot):
             stdin=subprocess.DEVNULL)
         children = pathlib.Path(f"/proc/{self.container.pid}/task/{self.container.pid}/children")
         deadline = time.monotonic() + PATIENCE_S
-        while not (first := children.read_text().split()):
+        while not (first := [pid for pid in children.read_text().split() if _is_systemd(pid)]):
             assert self.container.poll() is None and time.monotonic() < deadline
             time.sleep(0.05)
         self.enter = ["nsenter", f"--target={first[0]}", "--mount", "--uts", "--ipc", "--net",
