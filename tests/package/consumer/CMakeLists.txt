@@ -10,6 +10,9 @@ else()
   find_package(Stele REQUIRED)
 endif()
 
+# Since GCC 15, an unoptimised build would define _GLIBCXX_ASSERTIONS, which main.cc looks for.
+add_compile_definitions(_GLIBCXX_NO_ASSERTIONS)
+
 add_executable(consumer main.cc)
 target_link_libraries(consumer PRIVATE stele::client)
 
