@@ -205,7 +205,8 @@ rocksdb::ColumnFamilyOptions MakeFamilyOptions(const RocksEngineOptions& options
     result.level0_file_num_compaction_trigger = 8;
   }
   if (family == Family::kRev) {
-    // Tombstones are cut into parts that leave out the files in which nothing is removed.
+    // Tombstones are cut into parts that leave out the files in which nothing is removed. This is
+    // also the size of the largest file that moves down a level without a rewrite.
     result.max_compaction_bytes = 2 * options.table_file_bytes;
 #if ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= 806
     result.bottommost_file_compaction_delay = 30 * 24 * 3600;
