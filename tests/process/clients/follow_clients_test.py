@@ -25,7 +25,6 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "moving"))
 from api_server import TOKEN, ApiServer  # noqa: E402
 from etcdctl_cluster import IS_BENCHMARK  # noqa: E402
 from follow_case import FollowTest, urls  # noqa: E402
-from large_test import peak_megabytes  # noqa: E402
 from moving_case import main  # noqa: E402
 from patroni_test import TTL_S, Node  # noqa: E402
 from secure_members import Repeater  # noqa: E402
@@ -138,7 +137,7 @@ class FollowClientsTest(FollowTest):
             members = self.follow(source, 3, [*DEFAULT_TIMES, "--follow-check-interval=10m",
                                               f"--stele-cache-bytes={64 << 20}"], seconds=300 + 300)
             print(f"copied and compared in {time.monotonic() - began:.0f} s; peak MB "
-                  f"{[peak_megabytes(each) for each in members]}", flush=True)
+                  f"{[each.peak_kib() // 1000 for each in members]}", flush=True)
             self.start_api_server(members)
             self.move_patroni(nodes, members)
             self.await_status(members, "was alone", lambda now: not now["source_clients"])

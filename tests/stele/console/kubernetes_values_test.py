@@ -5,6 +5,7 @@ usage: --server STELED. Ends with 77 without Kubernetes's programs or Chromium.
 
 import datetime
 import json
+import re
 import shutil
 import subprocess
 import sys
@@ -89,7 +90,11 @@ class KubernetesValuesTest(BrowserCase):
         self.assertEqual(lines_with(("-", "+"), self.stele(*last_change, "--decode")), expected)
         self.assertIn("bytes in hex", self.stele(*last_change))
         everything = self.stele("diff", "--prefix", "/registry/", "--from", 1, "--decode")
-        self.assertNotRegex(everything, r"hunter2|aHVudGVyMg|bytes in hex|\n\+ *\d+:")
+        self.assertNotRegex(everything, r"hunter2|aHVudGVyMg|bytes in hex")
+        by_number = {diff.split("/")[0] for diff in everything.split("+++ /registry/")
+                     if re.search(r"\n\+ *\d+:", diff)}
+        # Their version v1 is newer than the definitions, which are those of Kubernetes 1.32.
+        self.assertLessEqual(by_number, {"ipaddresses", "servicecidrs"})
 
         page = self.browser
         self.visit(f"keys?key={KEY}")
