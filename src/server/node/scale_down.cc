@@ -53,17 +53,26 @@ std::string DescribeSize(const absl::StatusOr<std::uint32_t>& size) {
                    : "the chart's size is unknown: " + std::string(size.status().message());
 }
 
-OtherVoters AskOtherVoters(const Options& options, const BlockingReplica& replica,
-                           PeerNetwork* network) {
+enum class PodState : std::uint8_t { kRunning, kStopping, kSilent };
+
+PodState AskPod(const Options& options, const stelepb::MemberRecord& member, PeerNetwork* network) {
   stelepb::MemberListQuestion question;
   question.set_serializable(true);
+  const auto list = FetchMembers(CurrentUrls(options, member), network, kVoterTimeout, question);
+  if (list.ok() && list->member_id() == member.id()) return PodState::kRunning;
+  return absl::EndsWith(list.status().message(), StoppedError().message()) ? PodState::kStopping
+                                                                           : PodState::kSilent;
+}
+
+OtherVoters AskOtherVoters(const Options& options, const BlockingReplica& replica,
+                           PeerNetwork* network) {
   OtherVoters others;
   for (const stelepb::MemberRecord& member : replica.reader->Serializable()->Members()) {
     if (member.is_learner() || member.id() == replica.facts->member_id()) continue;
-    const auto list = FetchMembers(CurrentUrls(options, member), network, kVoterTimeout, question);
-    if (list.ok() && list->member_id() == member.id()) {
+    const PodState state = AskPod(options, member, network);
+    if (state == PodState::kRunning) {
       ++others.running;
-    } else if (absl::EndsWith(list.status().message(), StoppedError().message())) {
+    } else if (state == PodState::kStopping) {
       ++others.stopping;
     } else {
       ++others.silent;
@@ -101,17 +110,24 @@ std::uint32_t AwaitSize(const Options& options, const BlockingReplica& replica,
   return 0;
 }
 
-// This member comes last, because the other pods may be down and unable to leave by themselves.
-std::vector<std::uint64_t> MembersBeyond(std::uint32_t size, const BlockingReplica& replica) {
+// The members beyond the size that may be removed now. Silent ones go before all others: the leader
+// counts a pod as active for a moment after it has gone down, and would let the quorum go. This
+// member comes last, because the other pods may be unable to leave by themselves.
+std::vector<std::uint64_t> NextToRemove(std::uint32_t size, const Options& options,
+                                        const BlockingReplica& replica, PeerNetwork* network) {
+  const std::uint64_t self = replica.facts->member_id();
   std::vector<std::uint64_t> ids;
+  std::vector<std::uint64_t> silent;
   for (const stelepb::MemberRecord& member : replica.reader->Serializable()->Members()) {
-    if (!member.peer_urls().empty() && pki::PodOrdinalOf(member.peer_urls(0)).value_or(0) >= size) {
-      ids.push_back(member.id());
+    if (member.peer_urls().empty() || pki::PodOrdinalOf(member.peer_urls(0)).value_or(0) < size) {
+      continue;
     }
+    const bool is_silent =
+        member.id() != self && AskPod(options, member, network) == PodState::kSilent;
+    (is_silent ? silent : ids).push_back(member.id());
   }
-  std::partition(ids.begin(), ids.end(),
-                 [&](std::uint64_t id) { return id != replica.facts->member_id(); });
-  return ids;
+  std::partition(ids.begin(), ids.end(), [self](std::uint64_t id) { return id != self; });
+  return silent.empty() ? ids : silent;
 }
 
 }  // namespace
@@ -137,7 +153,7 @@ void LeaveIfScaledDown(const Options& options, const BlockingReplica& replica, P
   spdlog::info("the chart's size is now {}: removing the members beyond it", size);
   absl::Status status;
   while (!lifecycle->removed() && replica.host->Now() < until) {
-    for (const std::uint64_t id : MembersBeyond(size, replica)) {
+    for (const std::uint64_t id : NextToRemove(size, options, replica, network)) {
       if (lifecycle->removed()) return;
       stelepb::Command change;
       change.mutable_member_remove()->set_member_id(id);

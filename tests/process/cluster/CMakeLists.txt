@@ -24,6 +24,7 @@ stele_python_test(stele_start_outcomes_test start_test.py TIMEOUT 300
 stele_python_test(stele_declared_test declared_test.py TIMEOUT 300
   SHORT_ARGS PasswordTest BackupTest SizeTest.test_a_restart_removes_nobody
              SizeTest.test_a_signal_that_comes_with_the_removal_is_not_lost
+             SizeTest.test_pods_that_have_just_gone_down_are_removed_first
              SizeTest.test_a_surplus_pod_returns_only_when_the_size_grows
              SizeTest.test_they_wait_for_a_late_size
              SizeTest.test_a_majority_leaves_at_once_with_the_leader)

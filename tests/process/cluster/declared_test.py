@@ -137,6 +137,18 @@ class SizeTest(DeclaredCase):
         self.stop([pods[2], pods[4]])
         self.expect_members(pods[0], 2)
 
+    def test_pods_that_have_just_gone_down_are_removed_first(self):
+        first, *surplus = self.running(5)
+        first.take_leadership(surplus)
+        # The member list is in this order, so a running pod comes first in it.
+        _, stopped, *down = sorted(
+            surplus, key=lambda pod: int(pod.call("maintenance/status")["header"]["member_id"]))
+        RECORDS[SIZE] = [1]
+        for pod in down:
+            pod.process.kill()
+        self.stop([stopped])
+        self.expect_members(first, 1)
+
     def test_a_restart_removes_nobody(self):
         first, _, last = self.running(3)
         for ports in [3], [], None, [1, 3]:
