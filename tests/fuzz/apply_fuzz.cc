@@ -8,6 +8,7 @@
 #include "src/server/api/validate.h"
 #include "src/storage/deep_message.h"
 #include "src/storage/mvcc/state_machine.h"
+#include "src/storage/state_machine/packed_txn.h"
 #include "tests/fuzz/fuzz_target.h"
 #include "tests/storage/engine/mem_engine.h"
 
@@ -40,7 +41,8 @@ std::vector<raft::Entry> EntriesOf(fuzz::Input in) {
   std::uint64_t index = 0;
   while (!in.empty()) {
     const std::string_view bytes = in.TakeCounted();
-    if (!ParseDeepMessage(bytes, kCommandDepthMax, &command) || !IsProposed(command)) continue;
+    if (!ParseDeepMessage(bytes, kCommandDepthMax, &command)) continue;
+    if (!UnpackTxn(&command).has_value() || !IsProposed(command)) continue;
     entries.push_back({{raft::Index{++index}, raft::Term{1}}, {}, std::string(bytes)});
   }
   command.Clear();

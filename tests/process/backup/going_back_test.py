@@ -8,12 +8,14 @@ import sys
 import unittest
 
 from archive_case import ArchiveCase, contents, now, option, put
-from members import start_all
+from members import start_all, upgrade
 
 
 class GoingBackTest(ArchiveCase):
     def test_a_last_segment_without_a_time(self):
-        members = self.bootstrap(3)
+        # A cluster that this release has bootstrapped is finalized, and cannot go back.
+        members = self.bootstrap(3, binary=pathlib.Path(option("--release")))
+        upgrade(members, self.server)
         leader = next(member for member in members if member.leads())
         self.enable(leader, "--interval=1h")
         revision = put(leader, "last", "1")
