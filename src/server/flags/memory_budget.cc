@@ -64,11 +64,11 @@ MemoryBudget PlanMemory(std::uint64_t cache_bytes, std::uint64_t large_response_
 }
 
 Memtables PlanMemtables(const MemoryBudget& budget, std::int64_t quota_bytes,
-                        std::uint64_t free_disk_bytes, std::uint64_t table_file_bytes) {
+                        std::uint64_t free_disk_bytes, std::uint64_t movable_file_bytes) {
   const std::uint64_t quota = quota_bytes < 0 ? kNoLimit : static_cast<std::uint64_t>(quota_bytes);
   const std::uint64_t fits = std::min(quota, free_disk_bytes) / 32;
   const std::uint64_t usual = kMemtableMiB * kMiB;
-  const std::uint64_t most = std::min<std::uint64_t>(budget.memtable_bytes, 2 * table_file_bytes);
+  const std::uint64_t most = std::min<std::uint64_t>(budget.memtable_bytes, movable_file_bytes);
   if (fits < usual) return {std::min(most, usual), 2};
   return {std::min(most, fits), budget.memtable_bytes < usual ? 3 : 5};
 }

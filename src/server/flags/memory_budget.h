@@ -36,12 +36,9 @@ struct Memtables {
   int count = 0;  // writes wait while so many are full
 };
 // Memtables count against the quota uncompressed, and flushing them needs free space, so a small
-// quota or disk gets less than the budget allows. A negative quota is none.
-//
-// A memtable is also no larger than two table files. RocksDB moves a flushed file of that size down
-// the levels as it is. It must rewrite a larger one, for which a full disk has no room, and no
-// deleted value below that file can be reclaimed before then.
+// quota or disk gets less than the budget allows. A negative quota is none. No memtable exceeds
+// `movable_file_bytes` (storage::MovableFileBytes).
 Memtables PlanMemtables(const MemoryBudget& budget, std::int64_t quota_bytes,
-                        std::uint64_t free_disk_bytes, std::uint64_t table_file_bytes);
+                        std::uint64_t free_disk_bytes, std::uint64_t movable_file_bytes);
 
 }  // namespace stele::server

@@ -131,8 +131,9 @@ absl::Status MemberStorage::OpenStore() {
   engine.open_files_max = StoreFiles(OpenFileLimit());
   engine.table_file_bytes = TableFileBytes(disk_.Measure(data_dir_.member()));
   engine.block_cache_bytes = memory_budget_.block_cache_bytes;
-  const Memtables memtables = PlanMemtables(memory_budget_, QuotaBytes(options_),
-                                            disk_space_->available(), engine.table_file_bytes);
+  const Memtables memtables =
+      PlanMemtables(memory_budget_, QuotaBytes(options_), disk_space_->available(),
+                    storage::MovableFileBytes(engine));
   engine.memtable_bytes = memtables.bytes;
   engine.memtables_max = memtables.count;
   engine.compaction_slowdown = [this] { return compaction_slowdown(); };

@@ -116,6 +116,10 @@ class TableChecksumFactory final : public rocksdb::FileChecksumGenFactory {
 
 }  // namespace
 
+std::size_t MovableFileBytes(const RocksEngineOptions& options) {
+  return 2 * options.table_file_bytes;
+}
+
 const char* FamilyName(Family family) {
   switch (family) {
     case Family::kKey:
@@ -205,9 +209,8 @@ rocksdb::ColumnFamilyOptions MakeFamilyOptions(const RocksEngineOptions& options
     result.level0_file_num_compaction_trigger = 8;
   }
   if (family == Family::kRev) {
-    // Tombstones are cut into parts that leave out the files in which nothing is removed. This is
-    // also the size of the largest file that moves down a level without a rewrite.
-    result.max_compaction_bytes = 2 * options.table_file_bytes;
+    // Tombstones are cut into parts that leave out the files in which nothing is removed.
+    result.max_compaction_bytes = MovableFileBytes(options);
 #if ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= 806
     result.bottommost_file_compaction_delay = 30 * 24 * 3600;
 #endif

@@ -64,6 +64,10 @@ struct RocksEngineOptions {
   FlushFence* fence = nullptr;
 };
 
+// The largest flushed file that RocksDB moves down the levels as it is. It must rewrite a larger
+// one before any deleted value below it can be reclaimed, and a full disk has no room for that.
+std::size_t MovableFileBytes(const RocksEngineOptions& options);
+
 const char* FamilyName(Family family);
 
 rocksdb::DBOptions MakeDbOptions(const RocksEngineOptions& options);

@@ -119,7 +119,7 @@ TEST(MemoryBudgetTest, GrowsWithTheMachine) {
 TEST(MemoryBudgetTest, MemtablesFitTheQuotaAndTheDisk) {
   const auto plan = [](std::uint64_t cache_mib, std::int64_t quota_mib, std::uint64_t disk_mib) {
     const Memtables memtables = PlanMemtables(PlanMemory(cache_mib * kMiB, 0, std::nullopt),
-                                              quota_mib * (1 << 20), disk_mib * kMiB, 32 * kMiB);
+                                              quota_mib * (1 << 20), disk_mib * kMiB, 64 * kMiB);
     return std::to_string(memtables.count) + " of " + std::to_string(memtables.bytes / kMiB);
   };
   EXPECT_EQ(plan(1024, -1, 50'000), "5 of 64");
@@ -130,10 +130,10 @@ TEST(MemoryBudgetTest, MemtablesFitTheQuotaAndTheDisk) {
   EXPECT_EQ(plan(16, 2048, 50'000), "3 of 4");
 }
 
-TEST(MemoryBudgetTest, AMemtableIsNoLargerThanTwoTables) {
+TEST(MemoryBudgetTest, AMemtableIsNoLargerThanAMovableFile) {
   const MemoryBudget budget = PlanMemory(1024 * kMiB, 0, std::nullopt);
-  EXPECT_EQ(PlanMemtables(budget, -1, 200 * kMiB, 4 * kMiB).bytes, 8 * kMiB);
-  EXPECT_EQ(PlanMemtables(budget, -1, 600 * kMiB, 10 * kMiB).bytes, 20 * kMiB);
+  EXPECT_EQ(PlanMemtables(budget, -1, 200 * kMiB, 8 * kMiB).bytes, 8 * kMiB);
+  EXPECT_EQ(PlanMemtables(budget, -1, 600 * kMiB, 20 * kMiB).bytes, 20 * kMiB);
 }
 
 }  // namespace
