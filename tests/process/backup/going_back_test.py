@@ -13,8 +13,9 @@ from members import start_all, upgrade
 
 class GoingBackTest(ArchiveCase):
     def test_a_last_segment_without_a_time(self):
+        release = pathlib.Path(option("--release"))
         # A cluster that this release has bootstrapped is finalized, and cannot go back.
-        members = self.bootstrap(3, binary=pathlib.Path(option("--release")))
+        members = self.bootstrap(3, binary=release)
         upgrade(members, self.server)
         leader = next(member for member in members if member.leads())
         self.enable(leader, "--interval=1h")
@@ -26,7 +27,7 @@ class GoingBackTest(ArchiveCase):
         self.assertTrue(list(self.root.rglob(f"*-0-{revision}")), "no such segment")
         between = now()
 
-        self.server = pathlib.Path(option("--release"))
+        self.server = release
         self.assertEqual(contents(self.restore("--drill")), {"last": "1"})
         for member in members:
             member.binary = self.server
