@@ -20,7 +20,7 @@ struct ConnectionUse {
   std::int64_t accepted_ns = 0;
   std::optional<Idleness> idle = std::nullopt;
   ConnectionHabits habits = {};
-  std::size_t bytes = 0;          // of unfinished requests and unread responses
+  std::size_t bytes = 0;          // of unfinished requests and unsent responses
   std::size_t stalled_bytes = 0;  // the part of them that does not advance
 };
 

@@ -81,6 +81,8 @@ class ConnectionProtocol {
   // What the peer makes us keep without sending, or taking, any of it for `patience`.
   virtual std::size_t UnfinishedBytes(std::int64_t now_ns, absl::Duration patience) const = 0;
   virtual std::size_t UnreadBytes(std::int64_t now_ns, absl::Duration patience) const = 0;
+  // Responses that wait for their conversion to JSON. Their reader has not stalled.
+  virtual std::size_t ConvertingBytes() const = 0;
   // Finish what runs, start nothing new. Streams end with `reason`.
   virtual void Drain(const absl::Status& reason) = 0;
   // The connection is lost; cancels everything. Nothing else is called afterwards.

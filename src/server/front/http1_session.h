@@ -41,6 +41,9 @@ class Http1Session final : public ConnectionProtocol, public HttpResponder {
   std::size_t UnreadBytes(std::int64_t now_ns, absl::Duration patience) const override {
     return unread_.StalledBytes(now_ns, patience);
   }
+  std::size_t ConvertingBytes() const override {
+    return exchange_ == nullptr ? 0 : exchange_->converting_bytes();
+  }
   bool TakeFlooding() override { return websocket_ != nullptr && websocket_->TakeFlooding(); }
   void Drain(const absl::Status& reason) override;
   void Abandon() override;

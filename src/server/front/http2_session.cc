@@ -169,6 +169,12 @@ std::size_t Http2Session::UnfinishedBytes(std::int64_t now_ns, absl::Duration pa
   return bytes;
 }
 
+std::size_t Http2Session::ConvertingBytes() const {
+  std::size_t bytes = 0;
+  for (const std::unique_ptr<ServerStream>& stream : streams_) bytes += stream->converting_bytes();
+  return bytes;
+}
+
 void Http2Session::Drain(const absl::Status& reason) {
   if (draining_) return;
   drain_reason_ = reason;

@@ -49,6 +49,7 @@ class Http2Session final : public ConnectionProtocol {
   std::size_t UnreadBytes(std::int64_t now_ns, absl::Duration patience) const override {
     return unread_.StalledBytes(now_ns, patience);
   }
+  std::size_t ConvertingBytes() const override;
   bool TakeFlooding() override { return std::exchange(floods_, false); }
   void Drain(const absl::Status& reason) override;
   void Abandon() override;

@@ -50,6 +50,8 @@ class HttpExchange {
   virtual void Drain(const absl::Status& reason) = 0;
   // Bytes of the request that wait here for the rest of it.
   virtual std::size_t buffered_bytes() const = 0;
+  // Bytes of the response that are not yet in the form in which they are sent.
+  virtual std::size_t converting_bytes() const = 0;
   // Both sides may pause for ever.
   virtual bool tolerates_stall() const = 0;
 };

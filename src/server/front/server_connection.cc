@@ -147,6 +147,7 @@ std::optional<ConnectionUse> ServerConnection::Use(absl::Duration patience) cons
     unread = 0;
   }
   use.bytes = UnfinishedBytes(none) + UnreadBytes(none);
+  if (protocol_ != nullptr) use.bytes += protocol_->ConvertingBytes();
   use.stalled_bytes = UnfinishedBytes(patience) + unread;
   return use;
 }

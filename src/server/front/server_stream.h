@@ -83,6 +83,11 @@ class ServerStream final : public HttpResponder, public CallOutput, public OpenC
   // What there is of a request that is not complete.
   const Backlog& unfinished() const { return unfinished_; }
 
+  // Of a JSON response, as HttpExchange::converting_bytes.
+  std::size_t converting_bytes() const {
+    return exchange_ == nullptr ? 0 : exchange_->converting_bytes();
+  }
+
   // What is kept of unusually large headers, and for a request that was answered early.
   std::size_t header_bytes() const { return counted_headers_; }
 

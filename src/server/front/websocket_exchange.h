@@ -37,6 +37,7 @@ class WebSocketExchange final : public HttpExchange, public HttpResponder {
   void Abort(const absl::Status& status) override { call_->Abort(status); }
   void Drain(const absl::Status& reason) override { call_->Drain(reason); }
   std::size_t buffered_bytes() const override { return call_->buffered_bytes(); }
+  std::size_t converting_bytes() const override { return call_->converting_bytes(); }
   bool tolerates_stall() const override { return call_->tolerates_stall(); }
 
   void OnHttpResponse(HttpResponse response) override;

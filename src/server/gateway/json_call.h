@@ -52,6 +52,7 @@ class JsonCall final : public HttpExchange, public CallOutput {
   void Abort(const absl::Status& status) override;
   void Drain(const absl::Status& reason) override;
   std::size_t buffered_bytes() const override;
+  std::size_t converting_bytes() const override { return outbound_->waiting_bytes(); }
   bool tolerates_stall() const override { return is_bidi() && !over_; }
 
   void SendMessages(OutputParts* parts, std::uint64_t messages) override;

@@ -3,7 +3,11 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <cstdint>
+#include <memory>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
@@ -16,6 +20,7 @@
 namespace stele::server {
 namespace {
 
+using ::testing::ElementsAre;
 using ::testing::EndsWith;
 using ::testing::HasSubstr;
 using ::testing::Not;
@@ -283,6 +288,36 @@ TEST_F(JsonGatewayTest, ASlowWebSocketHoldsTheSenderBack) {
   ASSERT_GT(answer.size(), 300U * 64 * 1024 / 3 * 4);
   EXPECT_THAT(answer.substr(answer.size() - 300), HasSubstr("that was all"));
   EXPECT_LE(service_.queued_bytes_max(), 330U * 1024);
+}
+
+// Otherwise a flood passes as light, and gets the memory that is kept for the largest read.
+TEST(JsonGatewayMemoryTest, AResponseCountsForItsHostWhileItWaitsForConversion) {
+  const std::string path = "/v3/kv/range";
+  const std::string body = R"({"limit":3000000})";
+  const std::string http2_head = Literal(":method", "POST") + Literal(":scheme", "http") +
+                                 Literal(":path", path) + Literal(":authority", "a");
+  for (const std::string& request : {Post(path, body), Upgrade(path) + ClientFrame(1, body),
+                                     Http2Preface() + Frame(kHeaders, kEndHeaders, 1, http2_head) +
+                                         Frame(kData, kEndStream, 1, body)}) {
+    SCOPED_TRACE(request.substr(0, 4));
+    GatewayService service;
+    const auto memory = std::make_shared<AnswerMemory>(1'000'000);
+    JsonGateway::Options gateway;
+    gateway.max_message_bytes = body.size();
+    gateway.in_background = [](auto /*task*/) {};
+    gateway.memory = memory;
+    FrontOptions options = TestFront::Listening({});
+    options.service = std::make_shared<JsonGateway>(std::move(gateway), &service);
+    options.memory = memory;
+    Front front(std::move(options));
+    ASSERT_TRUE(front.Start(&service, &service).ok());
+
+    RawSocket socket(front.ports().front());
+    ASSERT_TRUE(socket.Send(request));
+    std::optional<std::vector<std::uint64_t>> heavy;
+    ASSERT_TRUE(Eventually([&] { return (heavy = memory->TakeHeavyHosts()).has_value(); }));
+    EXPECT_THAT(*heavy, ElementsAre(HostHash("127.0.0.1:1")));
+  }
 }
 
 TEST_F(JsonGatewayTest, AMalformedFrameClosesTheWebSocket) {
