@@ -62,6 +62,9 @@ class Ageing:
         time.sleep(5)  # their lifetime
         for program in programs:
             program.end()
+        # A crashed instance stays listed until an operator retires it (docs/discovery.md).
+        self.site.admin(
+            "del", f"/stele/health/skydns/internal/fleet/s{number}/127-0-0-1-1@expected")
 
     def deploy(self, number):
         file = self.site.root / "passing.yaml"
