@@ -157,13 +157,15 @@ class Node:
         """An image of these programs or libraries, and the libraries that they load."""
         layer, archive = self.scratch / "layer", self.scratch / "image.tar"
         linked = subprocess.run(["ldd", *programs], capture_output=True, text=True, check=False)
-        libraries = set(re.findall(r"(/\S+) (?:\(0x|=>)", linked.stdout))
-        libraries |= set(map(str, pathlib.Path("/").glob("lib*/ld-linux*")))
+        # The image has no ld.so.cache, so the loader searches only its default directories.
+        libraries = {f"lib/{name}": path for name, path
+                     in re.findall(r"^\t([^/\s]+) => (/\S+)", linked.stdout, re.M)}
+        libraries |= {str(path): path for path in pathlib.Path("/").glob("lib*/ld-linux*")}
         with tarfile.open(layer, "w", dereference=True) as files:
             for program in programs:
                 files.add(program, program if ".so" in program.name else f"bin/{program.name}")
-            for library in libraries:
-                files.add(library, os.path.normpath(library))
+            for place, library in libraries.items():
+                files.add(library, place)
         self.write("settings", json.dumps({
             "os": "linux", "architecture": {"x86_64": "amd64"}.get(platform.machine(), "arm64"),
             "config": {"Env": ["PATH=/bin"], "Cmd": command}, "rootfs": {
