@@ -8,6 +8,7 @@
 #include <string>
 
 #include "src/server/flags/cgroup.h"
+#include "src/storage/engine/rocks_options.h"
 
 namespace stele::server {
 namespace {
@@ -132,8 +133,13 @@ TEST(MemoryBudgetTest, MemtablesFitTheQuotaAndTheDisk) {
 
 TEST(MemoryBudgetTest, AMemtableIsNoLargerThanAMovableFile) {
   const MemoryBudget budget = PlanMemory(1024 * kMiB, 0, std::nullopt);
-  EXPECT_EQ(PlanMemtables(budget, -1, 200 * kMiB, 8 * kMiB).bytes, 8 * kMiB);
-  EXPECT_EQ(PlanMemtables(budget, -1, 600 * kMiB, 20 * kMiB).bytes, 20 * kMiB);
+  const auto memtable_bytes = [&](std::uint64_t free_disk_bytes, std::size_t table_bytes) {
+    storage::RocksEngineOptions engine;
+    engine.table_file_bytes = table_bytes;
+    return PlanMemtables(budget, -1, free_disk_bytes, storage::MovableFileBytes(engine)).bytes;
+  };
+  EXPECT_EQ(memtable_bytes(200 * kMiB, 4 * kMiB), 8 * kMiB);
+  EXPECT_EQ(memtable_bytes(600 * kMiB, 10 * kMiB), 20 * kMiB);
 }
 
 }  // namespace
