@@ -5,7 +5,9 @@
 #include <string>
 #include <string_view>
 
+#include "absl/functional/function_ref.h"
 #include "src/base/status_macros.h"
+#include "src/server/follow/compacted_history.h"
 #include "src/server/follow/source_watch.h"
 #include "src/storage/mvcc/errors.h"
 
@@ -100,6 +102,21 @@ class ClientWriteFinder {
   std::optional<std::int64_t> last_shared_;
 };
 
+// Passes the watch's events to `goes_on`. Returns whether it got to revision `last` before `end`.
+absl::StatusOr<bool> ReadEventsUpTo(const FollowMember& member, SourceWatch* watch,
+                                    std::int64_t last, absl::Duration end,
+                                    absl::FunctionRef<bool(const mvccpb::Event&)> goes_on) {
+  while (member.Now() < end) {
+    if (*member.is_stopping) return absl::CancelledError();
+    STELE_TRY_ASSIGN(const auto response, watch->Next(absl::Milliseconds(100)));
+    if (!response.has_value()) continue;
+    if (!std::ranges::all_of(response->events(), goes_on)) return false;
+    const std::int64_t reached = response->events().rbegin()->kv().mod_revision();
+    if (reached >= last && !response->fragment()) return true;
+  }
+  return false;
+}
+
 // Whether clients have written to etcd. It reads only as many revisions as one response holds.
 absl::StatusOr<bool> HasClientWrites(const FollowMember& member, const storage::ReadView& view,
                                      std::int64_t last, absl::Duration end) {
@@ -113,19 +130,57 @@ absl::StatusOr<bool> HasClientWrites(const FollowMember& member, const storage::
   if (known >= last) return false;
   ClientWriteFinder finder(&view);
   SourceWatch watch(member, known + 1);
-  while (member.Now() < end) {
-    if (*member.is_stopping) return absl::CancelledError();
-    const auto response = watch.Next(absl::Milliseconds(100));
-    // Someone else has compacted it, and may have written too.
-    if (response.status() == storage::CompactedError()) return true;
-    if (!response.ok()) return response.status();
-    if (!response->has_value()) continue;
-    for (const mvccpb::Event& event : (*response)->events()) {
-      if (finder.IsClientWrite(event)) return true;
-    }
-    if ((*response)->events().rbegin()->kv().mod_revision() >= last) return false;
+  const absl::StatusOr<bool> has_read_all =
+      ReadEventsUpTo(member, &watch, last, end,
+                     [&](const mvccpb::Event& event) { return !finder.IsClientWrite(event); });
+  // Someone else has compacted it, and may have written too.
+  if (has_read_all.status() == storage::CompactedError()) return true;
+  if (!has_read_all.ok()) return has_read_all.status();
+  return !*has_read_all;  // in doubt, etcd is left to its clients
+}
+
+// Reads those of etcd's revisions from `first` to `last` that are later than its compaction.
+absl::StatusOr<RecentChanges> ReadRecentChanges(const FollowMember& member, std::int64_t first,
+                                                std::int64_t last) {
+  const absl::Duration end = member.Now() + kFirstResponseMax;
+  while (first <= last) {
+    RecentChanges changes{.first = first, .last = last};
+    // An older etcd drops the deletions of its compact revision, so that one must not be `first`.
+    SourceWatch watch(member, first - 1);
+    const absl::StatusOr<bool> has_read_all =
+        ReadEventsUpTo(member, &watch, last, end, [&](const mvccpb::Event& event) {
+          changes.Add(event);
+          return true;
+        });
+    if (has_read_all.value_or(false)) return changes;
+    if (has_read_all.ok()) return absl::DeadlineExceededError("it does not send its history");
+    if (has_read_all.status() != storage::CompactedError()) return has_read_all.status();
+    if (watch.compact_revision() > last) return absl::AbortedError("its revision has moved");
+    first = watch.compact_revision() + 1;
   }
-  return true;  // in doubt, etcd is left to its clients
+  return RecentChanges{.first = first, .last = last};
+}
+
+// For an etcd whose `last` revision is older than this cluster's compaction.
+absl::StatusOr<KeptSigns> ExamineCompactedRevisions(const FollowMember& member,
+                                                    const storage::ReadView& view,
+                                                    std::int64_t last) {
+  const std::int64_t oldest =
+      std::max(last - kRevisionsRead, view.follow().plan().promoted_revision()) + 1;
+  KeptSigns signs{.cannot_catch_up = last + 1 < view.compact_revision()};
+  if (oldest > last) return signs;
+  if (!member.Leads()) return absl::UnavailableError("the leader has yet to compare the histories");
+  STELE_TRY_ASSIGN(const RecentChanges changes, ReadRecentChanges(member, oldest, last));
+  STELE_TRY_ASSIGN(const CompactedComparison found, CompareWithCompacted(view, changes, oldest));
+  signs.has_own_revisions = found.differs;
+  signs.has_clients = found.has_client_writes;
+  if (!found.unseen_key) return signs;
+  etcdserverpb::RangeResponse ours;
+  STELE_TRY(view.Range(KeyAt(*found.unseen_key, view.compact_revision()), &ours));
+  STELE_TRY_ASSIGN(const std::string theirs, VersionAtSource(member, *found.unseen_key, last));
+  // The histories parted in revisions that someone else has compacted, so nobody can tell why.
+  if (theirs != ours.kvs(0).SerializeAsString()) signs.has_own_revisions = signs.has_clients = true;
+  return signs;
 }
 
 // After an error, `signs` keeps what was found before it.
@@ -145,10 +200,14 @@ absl::Status ExamineOwnRevisions(const FollowMember& member, const storage::Read
 absl::StatusOr<KeptSigns> ExamineKeptSource(const FollowMember& member,
                                             const storage::ReadView& view,
                                             std::int64_t source_revision, bool must_decide) {
+  if (source_revision < view.compact_revision()) {
+    return ExamineCompactedRevisions(member, view, source_revision);
+  }
   STELE_TRY_ASSIGN(const Shared newest, SharesHistory(member, view, source_revision));
   if (newest != Shared::kNo) {
     return KeptSigns{.lacks_nothing = source_revision == view.current_revision()};
   }
+  if (!member.Leads()) return absl::CancelledError();  // the leader changes the plan
   KeptSigns signs{.has_own_revisions = true, .has_clients = true};
   for (const absl::Duration end = member.Now() + kFirstResponseMax; member.Now() < end;) {
     absl::Status status = ExamineOwnRevisions(member, view, source_revision, end, &signs);

@@ -10,7 +10,8 @@ namespace stele::server {
 
 // etcd had `source_revision` before the linearizable read that gave `view`. Blocks.
 // With `must_decide`, errors are retried once etcd has shown revisions of its own, and revisions
-// that stay unreadable count as clients' writes.
+// that stay unreadable count as clients' writes. Only the leader watches etcd's history, because
+// it would take another member's watch for a client's.
 absl::StatusOr<KeptSigns> ExamineKeptSource(const FollowMember& member,
                                             const storage::ReadView& view,
                                             std::int64_t source_revision, bool must_decide);

@@ -25,7 +25,8 @@ absl::StatusOr<std::optional<etcdserverpb::WatchResponse>> SourceWatch::Next(
   if (!response->ParseFromString(message.value_or(""))) {
     return absl::InternalError("a malformed response");
   }
-  if (response->compact_revision() > 0) return storage::CompactedError();
+  compact_revision_ = response->compact_revision();
+  if (compact_revision_ > 0) return storage::CompactedError();
   if (response->canceled()) {
     return absl::UnavailableError("the source has ended the watch: " + response->cancel_reason());
   }

@@ -18,9 +18,12 @@ class SourceWatch {
 
   // Returns the next events, nothing after the timeout `patience`, or CompactedError.
   absl::StatusOr<std::optional<etcdserverpb::WatchResponse>> Next(absl::Duration patience);
+  // The source's compact revision, once Next has returned CompactedError.
+  std::int64_t compact_revision() const { return compact_revision_; }
 
  private:
   std::unique_ptr<SourceStream> stream_;
+  std::int64_t compact_revision_ = 0;
 };
 
 // Whether the keys of `view`, at the event's revision, show that event.

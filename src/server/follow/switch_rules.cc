@@ -183,8 +183,10 @@ FollowPlan PlanAfter(SwitchStep step, FollowPlan plan, const SwitchAttempt& atte
 KeptVerdict JudgeKeptSource(const KeptSigns& signs, bool was_away) {
   const bool have_returned = was_away && signs.has_clients;
   if (have_returned && signs.lacks_nothing) return KeptVerdict::kFollow;
-  if (!signs.has_own_revisions) return KeptVerdict::kKeep;
-  return have_returned ? KeptVerdict::kStop : KeptVerdict::kFreeze;
+  if (have_returned && (signs.has_own_revisions || signs.cannot_catch_up)) {
+    return KeptVerdict::kStop;
+  }
+  return signs.has_own_revisions ? KeptVerdict::kFreeze : KeptVerdict::kKeep;
 }
 
 void FallBack(KeptVerdict verdict, FollowPlan* plan) {

@@ -66,7 +66,8 @@ struct KeptSigns {
   bool has_own_revisions = false;
   // Whether clients have written to etcd or have streams open. A lease's expiry does not count.
   bool has_clients = false;
-  bool lacks_nothing = false;  // it has every revision of this cluster
+  bool lacks_nothing = false;    // it has every revision of this cluster
+  bool cannot_catch_up = false;  // this cluster has compacted revisions that it lacks
 };
 
 enum class KeptVerdict : std::uint8_t {

@@ -472,6 +472,49 @@ class FallbackTest(HarmCase):
         self.expect_keys(self.member, b"k", b"only in stele")
         self.expect_keys(self.etcd, b"k", b"only in etcd")
 
+    def compact_beyond_etcd(self, *keys, revisions_kept=0, flags=("--ignore-clients",)):
+        """The cluster puts keys that etcd never gets, compacts at the last one, and goes down."""
+        self.promote(*flags)
+        self.etcd.call("KV", "Compact", revision=self.etcd.revision() - revisions_kept)
+        end_all(self.source)
+        self.member.call("KV", "Compact", revision=[self.member.put(key) for key in keys][-1])
+        end_all(self.members)
+        self.etcd.start_etcd()
+
+    def expect_etcd_left_to_its_clients(self):
+        revision = self.etcd.revision()
+        client = start_steled(self.member).connect()
+        self.await_problem(self.members, "clients have returned")
+        self.assertEqual(failure_of(lambda: client.range(b"k")), REFUSED)
+        self.assertEqual(self.etcd.put(b"later"), revision + 1)
+
+    def test_a_compaction_hides_no_write_at_etcd(self):
+        self.compact_beyond_etcd(b"a", b"b", b"c", b"d")
+        self.etcd.put(b"only in etcd")
+        self.expect_etcd_left_to_its_clients()
+
+    def test_a_compaction_just_after_etcds_revision_hides_no_write(self):
+        self.compact_beyond_etcd(b"a", b"a", revisions_kept=1)
+        self.etcd.put(b"only in etcd")
+        self.expect_etcd_left_to_its_clients()
+
+    def test_a_compaction_on_both_sides_hides_no_write(self):
+        self.compact_beyond_etcd(b"a", b"b", b"c", b"d")
+        self.etcd.call("KV", "Compact", revision=self.etcd.put(b"only in etcd"))
+        self.expect_etcd_left_to_its_clients()
+
+    def test_a_compaction_hides_no_watch_at_etcd(self):
+        self.compact_beyond_etcd(b"a", b"b", flags=())
+        watch = self.etcd.connect().watch(**EVERYTHING)
+        next(watch)
+        self.expect_etcd_left_to_its_clients()
+
+    def test_a_compaction_alone_does_not_stop_the_cluster(self):
+        self.compact_beyond_etcd(b"k", b"k", b"k", flags=())
+        start_steled(self.member).revision()
+        self.await_problem(self.members, "there is no way back")
+        self.member.put(b"k")
+
     def restart_and_expect_refusals(self):
         start_steled(self.member).connect()
         self.await_problem(self.members, "clients may have returned")

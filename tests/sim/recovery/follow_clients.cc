@@ -96,6 +96,17 @@ void FollowClients::ChangeOldKeys() {
   Write(command, bypasses_ && random_.Chance(0.3), [](const storage::CommandResult&) {});
 }
 
+void FollowClients::Compact(std::int64_t revision) {
+  stelepb::Command command;
+  command.mutable_compact()->set_revision(revision);
+  Write(command, /*is_direct=*/false, [](const storage::CommandResult&) {});
+}
+
+std::int64_t FollowClients::FirstKeyAfter(std::int64_t revision) const {
+  const auto first = acknowledged_.upper_bound(revision);
+  return first == acknowledged_.end() ? 0 : first->first;
+}
+
 void FollowClients::Read() {
   const std::int64_t known = acknowledged_.empty() ? 0 : acknowledged_.rbegin()->first;
   const auto check = [this, known, losses = losses_, lease = lease_,

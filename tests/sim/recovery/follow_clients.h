@@ -22,6 +22,11 @@ class FollowClients {
   // Writes after this revision may be lost, and leases too.
   void Forget(std::int64_t revision);
 
+  // Asks a random member for a compaction.
+  void Compact(std::int64_t revision);
+  // The first revision after this one in which a new key was acknowledged, or 0.
+  std::int64_t FirstKeyAfter(std::int64_t revision) const;
+
   // Reads once at a random member. A read that succeeds must find the key.
   void ExpectInEveryRead(const std::string& key);
 

@@ -22,6 +22,7 @@ class FollowHistory {
   FollowHistory(std::uint64_t seed, RandomStream* random, Site* site, Tally* tally)
       : random_(*random),
         interruptions_(seed, "read faults"),
+        compactions_(seed, "compactions"),
         site_(*site),
         tally_(*tally),
         etcd_(&site->queue(), seed),
@@ -46,6 +47,8 @@ class FollowHistory {
     Settle();
     if (Plan().phase() == FollowPlan::FOLLOWING && random_.Chance(0.6)) {
       random_.Chance(0.5) ? RestoreEtcd() : LoseEtcd();
+    } else if (server::ShipsToSource(Plan()) && compactions_.Chance(0.4)) {
+      CompactBeyondEtcd();
     } else if (server::ShipsToSource(Plan())) {
       random_.Chance(0.7) ? ReturnToEtcd() : TakeLockAtEtcd();
     }
@@ -294,6 +297,47 @@ class FollowHistory {
                            : "action: return to an etcd that lacks writes"];
     for (std::int64_t i = random_.Between(1, 30); i > 0; --i) PutAtEtcd("returned");
     site_.RunFor(random_.Between(0, 12 * kSecond));
+    ExpectToGiveWay(lacks_nothing);
+  }
+
+  // The cluster compacts revisions that etcd lacks, and dies. Its clients may return to etcd.
+  void CompactBeyondEtcd() {
+    WriteFor(kSecond);
+    etcd_.Cut({1, 2, 3});
+    WriteFor(2 * kSecond);
+    const std::int64_t shared = etcd_.View()->current_revision();
+    // The first revision that has a put which nothing overwrites.
+    const std::int64_t lasting = clients_.FirstKeyAfter(shared);
+    const std::int64_t compacted = Newest()->current_revision();
+    if (lasting == 0 || lasting == compacted) return;
+    clients_.Compact(compacted);
+    if (!site_.RunUntil([&] { return Newest()->compact_revision() == compacted; }, kSecond)) return;
+    for (Machine* each : site_.machines()) each->Kill(/*cut_power=*/false);
+    if (compactions_.Chance(0.3)) return ExpectToGoOn(compacted);
+    ++tally_["action: return to an etcd whose revisions are compacted"];
+    const std::int64_t last =
+        compactions_.Chance(0.4) ? compacted - 1 : compactions_.Between(lasting, compacted - 1);
+    while (etcd_.View()->current_revision() < last) PutAtEtcd("returned");
+    stelepb::Command compact;
+    compact.mutable_compact()->set_revision(compactions_.Between(shared, last));
+    if (compactions_.Chance(0.3)) etcd_.Apply(compact);
+    site_.RunFor(compactions_.Pick({1, 12}) * kSecond);
+    ExpectToGiveWay(/*lacks_nothing=*/false);
+  }
+
+  // No client has returned, but leases may expire at etcd.
+  void ExpectToGoOn(std::int64_t compacted) {
+    site_.RunFor(compactions_.Pick({1, 12}) * kSecond);
+    Heal();
+    Await("the way back does not end", [this] { return IsCalm() && !Plan().halt().empty(); });
+    // Closer to the compaction, a difference can have a cause that the cluster cannot see.
+    if (etcd_.View()->current_revision() + 1 >= compacted) return;
+    ++tally_["action: restart beside an etcd whose revisions are compacted"];
+    if (Plan().has_fallen_back()) throw Violation("halt: the cluster gives way to no client");
+    clients_.CheckComplete("the promoted cluster", *Newest());
+  }
+
+  void ExpectToGiveWay(bool lacks_nothing) {
     Heal();
     MaybeInterruptHistoryRead();
     Await("the cluster does not give way", [this] {
@@ -329,6 +373,7 @@ class FollowHistory {
 
   RandomStream& random_;
   RandomStream interruptions_;
+  RandomStream compactions_;
   Site& site_;
   Tally& tally_;
   SimEtcd etcd_;
