@@ -12,6 +12,10 @@ if(STELE_CLIENT_ONLY)
 endif()
 
 find_package(spdlog 1.10 REQUIRED)
+# clang 22 rejects the consteval check that fmt 10 makes of spdlog's own format strings.
+if(fmt_VERSION MATCHES "^10[.]")
+  add_compile_definitions(FMT_CONSTEVAL=)
+endif()
 find_package(nlohmann_json 3.11 REQUIRED)
 find_package(yaml-cpp 0.7 REQUIRED)
 find_package(prometheus-cpp REQUIRED)

@@ -43,6 +43,12 @@ endif()
 find_program(MOLD_PROGRAM mold)
 if(MOLD_PROGRAM AND NOT CMAKE_CROSSCOMPILING)
   add_link_options(-fuse-ld=mold)
+  # Debian 13's mold cannot read the linker script by which GCC 16 adds libatomic. Nothing needs it.
+  include(CheckLinkerFlag)
+  check_linker_flag(CXX -fno-link-libatomic STELE_CAN_OMIT_LIBATOMIC)
+  if(STELE_CAN_OMIT_LIBATOMIC)
+    add_link_options(-fno-link-libatomic)
+  endif()
 endif()
 
 # stele_library(NAME SOURCES file... LIBS target...): one static library a module, every file listed.
