@@ -216,6 +216,7 @@ class DevTest(unittest.TestCase):
             f"add_test({name} true)\nset_tests_properties({name} PROPERTIES LABELS long)\n"
             for name in names))
         (self.tree / "fakes/ctest").unlink()
+        (self.tree / "fakes/ctest").symlink_to(shutil.which("ctest"))
         for part, name in zip(["faults", "sim-calls", "core"], names):
             done = self.dev("test", "--long", part, "--no-label-summary", STELE_SKIP_BOOTSTRAP="1")
             self.assertEqual([each for each in names if each in done.stdout], [name], done.stderr)
