@@ -77,7 +77,8 @@ absl::Status ArchiveMaintenance::SealSecrets(const Archive& archive) {
 bool ArchiveMaintenance::NoteDamage(const ProofResult& result) {
   bool has_lost = false;
   for (const std::string& name : result.damaged) {
-    if (!catalog_.Remove(name)) continue;  // it has expired meanwhile
+    const bool was_dropped = dropped_.erase(name) > 0;
+    if (!catalog_.Remove(name) && !was_dropped) continue;  // it has expired meanwhile
     source_.Warn(absl::StrCat(result.archive_id, "/", name,
                               " is damaged or has disappeared from the archive"));
     progress_.add_damaged(name);
@@ -86,9 +87,14 @@ bool ArchiveMaintenance::NoteDamage(const ProofResult& result) {
   return has_lost;
 }
 
-absl::Status ArchiveMaintenance::DropUnreadable(const Archive& archive, Catalog* catalog) const {
+absl::Status ArchiveMaintenance::DropUnreadable(const Archive& archive, Catalog* catalog) {
   for (const std::string& name : progress_.damaged()) catalog->Remove(name);
-  return DropBrokenCheckpoints(archive, catalog);
+  const std::set<Checkpoint> before = catalog->checkpoints;
+  absl::Status status = DropBrokenCheckpoints(archive, catalog);
+  for (const Checkpoint& each : before) {
+    if (!catalog->checkpoints.contains(each)) dropped_.insert(NameOf(each));
+  }
+  return status;
 }
 
 absl::Status ArchiveMaintenance::QueueExpired(const Archive& archive, std::uint64_t proven,
@@ -121,6 +127,7 @@ void ArchiveMaintenance::KeepChunks() {
 // under a hold keeps its chunks.
 absl::Status ArchiveMaintenance::RemoveNext(const Archive& archive) {
   STELE_CHECK(!removals_.empty());
+  dropped_.erase(removals_.front());
   const absl::Status removed = archive.Remove(removals_.front());
   if (removed.ok()) {
     removals_.pop_front();

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -30,9 +31,10 @@ class ArchiveMaintenance {
   absl::Status SealSecrets(const Archive& archive);
   void ForgetSealed() { sealed_.reset(); }
 
-  // Returns whether the catalog has lost an object.
+  // Returns whether any of the damage is new.
   bool NoteDamage(const ProofResult& result);
-  absl::Status DropUnreadable(const Archive& archive, Catalog* catalog) const;
+  // Takes the damaged objects and the broken checkpoints out of the catalog.
+  absl::Status DropUnreadable(const Archive& archive, Catalog* catalog);
 
   // Moves what has expired from `listed` to the removals. The checkpoint at `proven` was read back.
   absl::Status QueueExpired(const Archive& archive, std::uint64_t proven, Catalog* listed);
@@ -56,6 +58,7 @@ class ArchiveMaintenance {
   Catalog& catalog_;
   std::optional<std::string> sealed_;  // the CAs in the archive, once they were read
   std::deque<std::string> removals_;
+  std::set<std::string> dropped_;  // broken checkpoints that no proof has reported
   std::string removal_error_;
   std::string checkpoint_error_;
   int checkpoint_failures_ = 0;

@@ -516,7 +516,7 @@ absl::Status Uploader::TakeProof(const ProofResult& result) {
     return Record();
   }
   // A checkpoint in progress may count on a damaged chunk. The new one uploads it again.
-  absl::Status status = DropBrokenCheckpoints(*archive_, &catalog_);
+  absl::Status status = upkeep_.DropUnreadable(*archive_, &catalog_);
   if (status.ok()) return upkeep_.NoteCheckpoint(BeginCheckpoint());
   upload_.reset();
   archive_.reset();

@@ -36,6 +36,16 @@ class ProofTest(ArchiveCase):
             self.assertEqual(self.archived_value("k"), part)
         self.assertIn("Restore last proven", self.ask_ok(member, "backup", "now").stdout)
 
+    def test_a_checkpoint_that_a_new_leader_finds_damaged_is_reported(self):
+        (member,) = self.bootstrap(1)
+        self.enable(member, "--verify-every=1s")
+        self.put_archived(member, "k", "v")
+        member.stop()
+        path = self.storage.objects("checkpoints")[-1]
+        flip_a_bit(path)
+        member.start()
+        member.wait_for_log(f"{path.name} is damaged")
+
     def test_a_follower_with_another_key_is_reported_everywhere(self):
         members = self.prepare(2)
         for member in members:
