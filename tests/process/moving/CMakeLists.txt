@@ -36,8 +36,11 @@ stele_python_test(stele_follow_harm_test follow_harm_test.py TIMEOUT 600 SHARDS 
              UsersTest.test_no_change_through_the_follower_locks_it_out
              UsersTest.test_no_write_is_forwarded_after_its_permission_has_ended
              UsersTest.test_a_new_password_ends_the_tokens_of_the_old_one
-             OldDataTest.test_times_without_the_source_are_refused_and_history_names_the_gap
-             FallbackTest.test_it_follows_the_etcd_to_which_its_clients_have_returned
-             FallbackTest.test_a_compaction_hides_no_write_at_etcd)
+             OldDataTest.test_times_without_the_source_are_refused_and_history_names_the_gap)
 stele_python_test(stele_follow_harm_3_5_test follow_harm_test.py TIMEOUT 900 LONG ARGS ${etcd_3_5})
+stele_python_test(stele_follow_fallback_test follow_fallback_test.py TIMEOUT 600 SHARDS 2
+  SHORT_ARGS FallbackTest.test_it_follows_the_etcd_to_which_its_clients_have_returned
+             FallbackTest.test_a_compaction_hides_no_write_at_etcd)
+stele_python_test(stele_follow_fallback_3_5_test follow_fallback_test.py TIMEOUT 900 LONG
+  ARGS ${etcd_3_5})
 stele_python_test(stele_standby_test standby_test.py TIMEOUT 240 SHARDS 3)
