@@ -72,14 +72,14 @@ class DevTest(unittest.TestCase):
         subprocess.run(["chmod", "-R", "a+rwX", self.tree], check=True)
         self.port = free_range(6)
 
-    def dev(self, *words, stdin=subprocess.DEVNULL, **variables):
+    def dev(self, *words, stdin=subprocess.DEVNULL, user=NOBODY, **variables):
         """Runs without root, so that a command that escaped the fakes could install nothing."""
         self.log.write_text("")
         environment = {"PATH": f"{self.tree}/fakes:/usr/bin:/bin", "CALLS": str(self.log),
                        "MEMBERS": "1", **variables}
         return subprocess.run([self.tree / "dev", *words], env=environment, stdin=stdin, text=True,
                               capture_output=True, timeout=60, check=False, cwd=self.tree,
-                              user=NOBODY if os.geteuid() == 0 else None)
+                              user=user if os.geteuid() == 0 else None)
 
     def on_terminal(self, *words, **variables):
         master, terminal = pty.openpty()
@@ -218,7 +218,9 @@ class DevTest(unittest.TestCase):
         (self.tree / "fakes/ctest").unlink()
         (self.tree / "fakes/ctest").symlink_to(shutil.which("ctest"))
         for part, name in zip(["faults", "sim-calls", "core"], names):
-            done = self.dev("test", "--long", part, "--no-label-summary", STELE_SKIP_BOOTSTRAP="1")
+            # The toolchain may be in root's home. Nothing is installed without the bootstrap.
+            done = self.dev("test", "--long", part, "--no-label-summary", user=None,
+                            STELE_SKIP_BOOTSTRAP="1")
             self.assertEqual([each for each in names if each in done.stdout], [name], done.stderr)
 
     def test_the_scheduled_workflow_has_every_part(self):
