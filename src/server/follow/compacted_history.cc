@@ -7,11 +7,21 @@
 namespace stele::server {
 namespace {
 
-// Whether the store may have deleted the key after etcd's `last` revision. Of its compacted
-// revisions, it can still read only the newest.
+absl::StatusOr<std::optional<mvccpb::KeyValue>> VersionAtCompaction(const storage::ReadView& view,
+                                                                    const std::string& key) {
+  etcdserverpb::RangeRequest request;
+  request.set_key(key);
+  request.set_revision(view.compact_revision());
+  etcdserverpb::RangeResponse found;
+  STELE_TRY(view.Range(request, &found));
+  if (found.kvs().empty()) return std::nullopt;
+  return found.kvs(0);
+}
+
+// Whether the store may have deleted the key after etcd's `last` revision.
 absl::StatusOr<bool> MayHaveDeleted(const storage::ReadView& view, const std::string& key,
                                     std::int64_t last) {
-  if (last + 1 < view.compact_revision()) return true;
+  if (HasCompactedAfter(view, last)) return true;
   std::vector<storage::EventBatch> batches;
   std::int64_t next = 0;
   STELE_TRY(view.ReadEvents(key, "", last + 1, /*with_prev_kv=*/false, /*bytes_max=*/1,
@@ -32,6 +42,11 @@ bool CanLeadTo(const mvccpb::Event& event, const mvccpb::KeyValue& ours) {
 
 }  // namespace
 
+// Of its compacted revisions, the store can still read the newest.
+bool HasCompactedAfter(const storage::ReadView& view, std::int64_t last) {
+  return last + 1 < view.compact_revision();
+}
+
 void RecentChanges::Add(const mvccpb::Event& event) {
   if (event.kv().mod_revision() < first || event.kv().mod_revision() > last) return;
   if (event.type() == mvccpb::Event::PUT) last_put = event.kv().mod_revision();
@@ -47,25 +62,23 @@ absl::StatusOr<CompactedComparison> CompareWithCompacted(const storage::ReadView
     result.differs = true;
     result.has_client_writes |= changes.last_put >= revision;
   };
-  etcdserverpb::RangeRequest request;
-  request.set_revision(view.compact_revision());
 
   for (const auto& [key, event] : changes.newest) {
     const bool is_put = event.type() == mvccpb::Event::PUT;
-    etcdserverpb::RangeResponse found;
-    request.set_key(key);
-    STELE_TRY(view.Range(request, &found));
-    if (found.kvs().empty()) {
+    STELE_TRY_ASSIGN(const std::optional<mvccpb::KeyValue> ours, VersionAtCompaction(view, key));
+    if (!ours) {
       STELE_TRY_ASSIGN(const bool fits, is_put ? MayHaveDeleted(view, key, changes.last) : true);
       if (!fits) note_difference(event.kv().mod_revision());
-    } else if (const mvccpb::KeyValue& ours = found.kvs(0); !CanLeadTo(event, ours)) {
+    } else if (!CanLeadTo(event, *ours)) {
       note_difference(event.kv().mod_revision());
       result.has_client_writes |=
-          !is_put && ours.lease() == 0 && ours.mod_revision() < event.kv().mod_revision();
+          !is_put && ours->lease() == 0 && ours->mod_revision() < event.kv().mod_revision();
     }
   }
 
   // The store's own versions of these revisions must be in etcd too.
+  etcdserverpb::RangeRequest request;
+  request.set_revision(view.compact_revision());
   request.set_key(std::string(1, '\0'));
   request.set_range_end(std::string(1, '\0'));
   request.set_keys_only(true);
@@ -73,17 +86,19 @@ absl::StatusOr<CompactedComparison> CompareWithCompacted(const storage::ReadView
   request.set_max_mod_revision(changes.last);
   etcdserverpb::RangeResponse kept;
   STELE_TRY(view.Range(request, &kept));
-  std::int64_t unseen_revision = 0;
+  const mvccpb::KeyValue* unseen = nullptr;
   for (const mvccpb::KeyValue& ours : kept.kvs()) {
     const auto theirs = changes.newest.find(ours.key());
     const bool has_event = theirs != changes.newest.end();
     if (has_event && theirs->second.kv().mod_revision() >= ours.mod_revision()) continue;
     if (ours.mod_revision() >= changes.first) {
       note_difference(ours.mod_revision());
-    } else if (ours.mod_revision() > unseen_revision) {
-      unseen_revision = ours.mod_revision();
-      result.unseen_key = ours.key();
+    } else if (unseen == nullptr || ours.mod_revision() > unseen->mod_revision()) {
+      unseen = &ours;
     }
+  }
+  if (unseen != nullptr) {
+    STELE_TRY_ASSIGN(result.unseen, VersionAtCompaction(view, unseen->key()));
   }
   return result;
 }

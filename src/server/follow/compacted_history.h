@@ -26,10 +26,13 @@ struct RecentChanges {
 struct CompactedComparison {
   bool differs = false;
   bool has_client_writes = false;  // expired leases do not explain the difference
-  // The newest key whose version is older than `first`, and which etcd has not changed since. The
-  // events say nothing about it.
-  std::optional<std::string> unseen_key;
+  // The store's newest version that is older than `first`, of a key that etcd has not changed
+  // since. The events say nothing about it.
+  std::optional<mvccpb::KeyValue> unseen;
 };
+
+// Whether the store has compacted a revision after `last`, and can no longer read it.
+bool HasCompactedAfter(const storage::ReadView& view, std::int64_t last);
 
 // Looks at the store's versions from revision `oldest` on, which takes a scan of its keys.
 // REQUIRES: 0 < oldest <= changes.first, and changes.last < view.compact_revision()

@@ -100,7 +100,7 @@ absl::Status Fallback::Run() {
   using Result = CheckHasEnded::Result;
   const FallbackStep before = Advance(CheckIsPossible{member_.Leads(), put_revision_});
   if (before.action != FallbackAction::kCheckEtcd) return absl::OkStatus();
-  absl::Status status = Settle().status();
+  absl::Status status = CheckEtcd().status();
   const Result failure = absl::IsCancelled(status) ? Result::kCancelled : Result::kFailed;
   const FallbackStep after = Advance(
       CheckHasEnded{before.next.in_doubt_since, status.ok() ? Result::kUnchanged : failure,
@@ -125,6 +125,12 @@ bool Fallback::HasClientStreams() const {
 }
 
 absl::StatusOr<std::int64_t> Fallback::Settle() const {
+  // Run is checking etcd, and would count the watch of a second check as a client.
+  if (IsInDoubt()) return absl::CancelledError();
+  return CheckEtcd();
+}
+
+absl::StatusOr<std::int64_t> Fallback::CheckEtcd() const {
   STELE_TRY_ASSIGN(const auto barrier, member_.Barrier(absl::Seconds(1)));
   const absl::StatusOr<Reader::View> view = member_.replica.Read();
   if (!view.ok() || !ShipsToSource((*view)->follow().plan())) return absl::CancelledError();

@@ -35,13 +35,14 @@ class Fallback {
   // Records the question of a member that cannot check etcd: whether another member is serving.
   void NoteQuestion(std::uint64_t id);
   void NoteAnswer(std::uint64_t id) { Advance(AnswerHasArrived{id}); }
-  // Calls Settle if there is a reason to. Call this a few times a second. It blocks.
+  // Checks etcd if there is a reason to. Call this a few times a second. It blocks.
   absl::Status Run();
   // Returns etcd's revision if it can be kept current. Otherwise the leader changes the plan, and
-  // the error is Cancelled. Blocks.
+  // the error is Cancelled. It is Cancelled too while this member is in doubt. Blocks.
   absl::StatusOr<std::int64_t> Settle() const;
 
  private:
+  absl::StatusOr<std::int64_t> CheckEtcd() const;
   FallbackStep Advance(const FallbackEvent& event);
   void TellMembers(std::uint64_t question, std::uint64_t answer) const;
   bool HasClientStreams() const;

@@ -167,19 +167,18 @@ absl::StatusOr<KeptSigns> ExamineCompactedRevisions(const FollowMember& member,
                                                     std::int64_t last) {
   const std::int64_t oldest =
       std::max(last - kRevisionsRead, view.follow().plan().promoted_revision()) + 1;
-  KeptSigns signs{.cannot_catch_up = last + 1 < view.compact_revision()};
+  KeptSigns signs{.cannot_catch_up = HasCompactedAfter(view, last)};
   if (oldest > last) return signs;
   if (!member.Leads()) return absl::UnavailableError("the leader has yet to compare the histories");
   STELE_TRY_ASSIGN(const RecentChanges changes, ReadRecentChanges(member, oldest, last));
   STELE_TRY_ASSIGN(const CompactedComparison found, CompareWithCompacted(view, changes, oldest));
   signs.has_own_revisions = found.differs;
   signs.has_clients = found.has_client_writes;
-  if (!found.unseen_key) return signs;
-  etcdserverpb::RangeResponse ours;
-  STELE_TRY(view.Range(KeyAt(*found.unseen_key, view.compact_revision()), &ours));
-  STELE_TRY_ASSIGN(const std::string theirs, VersionAtSource(member, *found.unseen_key, last));
+  if (!found.unseen) return signs;
+  STELE_TRY_ASSIGN(const std::string theirs, VersionAtSource(member, found.unseen->key(), last));
   // The histories parted in revisions that someone else has compacted, so nobody can tell why.
-  if (theirs != ours.kvs(0).SerializeAsString()) signs.has_own_revisions = signs.has_clients = true;
+  if (theirs != found.unseen->SerializeAsString())
+    signs.has_own_revisions = signs.has_clients = true;
   return signs;
 }
 

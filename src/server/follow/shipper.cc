@@ -39,8 +39,6 @@ absl::Status Shipper::Run() {
   if (std::exchange(tenure_, tenure) != tenure) quiet_until_ = member_.Now() + kQuietTime;
   if (member_.Now() < quiet_until_) return absl::OkStatus();
   absl::Status status = Unfreeze();
-  // A second check of etcd would count the watch of the first as a client.
-  if (fallback_.IsInDoubt()) return status;
   if (status.ok()) status = FindPosition();
   if (status.ok()) status = ShipWhileLeading();
   if (!absl::IsDataLoss(status) || status == storage::CorruptError()) return status;

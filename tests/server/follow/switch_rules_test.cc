@@ -86,6 +86,36 @@ TEST(SwitchRulesTest, AnEarlierPromotionCannotFreezeALaterOne) {
   EXPECT_TRUE(PlanWithRequest(plan, RequestOf(FollowRequest::DEMOTE, 5, 3)).ok());
 }
 
+TEST(SwitchRulesTest, OnlyClientsThatReturnedDuringAnAbsenceMakeTheClusterGiveWay) {
+  struct Case {
+    const char* name;
+    KeptSigns signs;
+    KeptVerdict after_absence;
+    KeptVerdict while_serving;
+  };
+  using enum KeptVerdict;
+  const Case cases[] = {
+      {"equal", {.lacks_nothing = true}, kKeep, kKeep},
+      {"behind a compaction", {.cannot_catch_up = true}, kKeep, kKeep},
+      {"an expiry", {.has_own_revisions = true, .lacks_nothing = true}, kFreeze, kFreeze},
+      {"streams, and behind", {.has_clients = true}, kKeep, kKeep},
+      {"streams, and equal", {.has_clients = true, .lacks_nothing = true}, kFollow, kKeep},
+      {"streams, and behind a compaction",
+       {.has_clients = true, .cannot_catch_up = true},
+       kStop,
+       kKeep},
+      {"writes, and behind", {.has_own_revisions = true, .has_clients = true}, kStop, kFreeze},
+      {"writes, and ahead",
+       {.has_own_revisions = true, .has_clients = true, .lacks_nothing = true},
+       kFollow,
+       kFreeze},
+  };
+  for (const Case& each : cases) {
+    EXPECT_EQ(JudgeKeptSource(each.signs, /*was_away=*/true), each.after_absence) << each.name;
+    EXPECT_EQ(JudgeKeptSource(each.signs, /*was_away=*/false), each.while_serving) << each.name;
+  }
+}
+
 TEST(SourceClientsTest, SumsTheSamplesOfOneMetric) {
   const char* const page = "# HELP a 9\na{m=\"x\"} 1\na{m=\"y\"} 2e+01\nab 4\nb 8";
   EXPECT_EQ(SumOfMetric(page, "a"), 21);
