@@ -9,6 +9,7 @@ import time
 import grpc
 
 from moving_case import EVERYTHING, PATIENCE_S, MovingTest, Programs, start_all
+from recording_proxy import RecordingProxy
 from waiting import eventually
 from wire_client import WireClient
 
@@ -161,3 +162,18 @@ class FollowTest(MovingTest):
         self.assertEqual(seen, list(range(seen[0], seen[-1] + 1)))
         print(f"{len(clients.acknowledged)} writes; the slowest write and read took "
               f"{clients.slowest_s * 1000:.0f} ms")
+
+
+class HarmCase(FollowTest):
+    def setUp(self):
+        super().setUp()
+        (self.etcd,) = self.source = self.etcd_cluster(1)
+
+    def proxy(self):
+        proxy = RecordingProxy(self.etcd)
+        self.addCleanup(proxy.cut)
+        return proxy
+
+    def login(self, password="root's password"):
+        (self.root / "password").write_text(password)
+        return ["--follow-user=root", f"--follow-password-file={self.root}/password"]

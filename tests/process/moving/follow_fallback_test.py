@@ -5,8 +5,7 @@ usage: follow_fallback_test.py [--etcd ETCD] --server STELED [TEST...]"""
 import signal
 import subprocess
 
-from follow_case import is_frozen, start_steled
-from follow_harm_test import HarmCase
+from follow_case import HarmCase, is_frozen, start_steled
 from follow_test import REFUSED
 from moving_case import EVERYTHING, enable_auth, end_all, main
 from waiting import eventually

@@ -7,7 +7,7 @@ import os
 import subprocess
 import time
 
-from follow_case import FollowTest, start_steled, urls
+from follow_case import FollowTest, HarmCase, start_steled, urls
 from follow_test import REFUSED
 from moving_case import Programs, enable_auth, end_all, main
 from recording_proxy import RecordingProxy
@@ -30,21 +30,6 @@ def now():
 
 def calls_of(etcd, method):
     return etcd.metric("grpc_server_started_total", grpc_method=method)
-
-
-class HarmCase(FollowTest):
-    def setUp(self):
-        super().setUp()
-        (self.etcd,) = self.source = self.etcd_cluster(1)
-
-    def proxy(self):
-        proxy = RecordingProxy(self.etcd)
-        self.addCleanup(proxy.cut)
-        return proxy
-
-    def login(self, password="root's password"):
-        (self.root / "password").write_text(password)
-        return ["--follow-user=root", f"--follow-password-file={self.root}/password"]
 
 
 class CallsTest(HarmCase):
