@@ -52,6 +52,9 @@ if(NOT STELE_SANITIZE STREQUAL "thread")
   # Clients return to an etcd whose last revision is older than the cluster's compaction.
   stele_add_test(stele_sim_recovery.follow_behind_compaction LABELS sim
                  COMMAND stele_sim_recovery --follow --seed=357 TIMEOUT 600)
+  # A lease expires at a kept etcd that takes more than 5 s to send its last revisions.
+  stele_add_test(stele_sim_recovery.follow_slow_history LABELS sim
+                 COMMAND stele_sim_recovery --follow --seed=13 TIMEOUT 600)
   stele_add_test(stele_sim_recovery.power_cut_seeds LABELS sim WEIGHT 2
                  COMMAND stele_sim_recovery --power-cuts --seeds=40 TIMEOUT 600)
   if(STELE_PLANTED_BUGS)

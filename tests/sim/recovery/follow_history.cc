@@ -23,6 +23,7 @@ class FollowHistory {
       : random_(*random),
         interruptions_(seed, "read faults"),
         compactions_(seed, "compactions"),
+        stalls_(seed, "stalled watches"),
         site_(*site),
         tally_(*tally),
         etcd_(&site->queue(), seed),
@@ -49,6 +50,8 @@ class FollowHistory {
       random_.Chance(0.5) ? RestoreEtcd() : LoseEtcd();
     } else if (server::ShipsToSource(Plan()) && compactions_.Chance(0.4)) {
       CompactBeyondEtcd();
+    } else if (server::ShipsToSource(Plan()) && stalls_.Chance(0.2)) {
+      ExpireLeaseAtSlowEtcd();
     } else if (server::ShipsToSource(Plan())) {
       random_.Chance(0.7) ? ReturnToEtcd() : TakeLockAtEtcd();
     }
@@ -337,6 +340,22 @@ class FollowHistory {
     clients_.CheckComplete("the promoted cluster", *Newest());
   }
 
+  // A lease expires at etcd while the cluster is down, and etcd is slow to send that revision.
+  void ExpireLeaseAtSlowEtcd() {
+    WriteFor(kSecond);
+    for (Machine* each : site_.machines()) each->Kill(/*cut_power=*/false);
+    const std::int64_t shared = etcd_.View()->current_revision();
+    site_.RunFor(12 * kSecond);
+    if (etcd_.expired_revision() <= shared) return;
+    ++tally_["action: restart beside a slow etcd at which a lease has expired"];
+    etcd_.StallWatches(stalls_.Between(10 * kSecond, 20 * kSecond));
+    Heal();
+    Await("the way back does not end",
+          [this] { return IsCalm() && !server::ShipsToSource(Plan()); });
+    if (Plan().has_fallen_back()) throw Violation("halt: the cluster gives way to no client");
+    clients_.CheckComplete("the promoted cluster", *Newest());
+  }
+
   void ExpectToGiveWay(bool lacks_nothing) {
     Heal();
     MaybeInterruptHistoryRead();
@@ -374,6 +393,7 @@ class FollowHistory {
   RandomStream& random_;
   RandomStream interruptions_;
   RandomStream compactions_;
+  RandomStream stalls_;
   Site& site_;
   Tally& tally_;
   SimEtcd etcd_;

@@ -42,6 +42,10 @@ class SimEtcd::Watcher final : public server::SourceStream {
     if (!etcd_.Reaches(machine_) || start_ != etcd_.starts_ || etcd_.breaks_watches_) {
       return absl::UnavailableError("the connection is lost");
     }
+    if (etcd_.queue_.now() < etcd_.watches_resume_) {
+      host_.Sleep(patience);
+      return std::optional<std::string>();
+    }
     if (unsent_.empty()) {
       Read();
       if (!unsent_.empty()) host_.Sleep(absl::Microseconds(etcd_.watch_delay_));
@@ -186,6 +190,11 @@ void SimEtcd::SetUp(bool is_up) {
 void SimEtcd::Cut(std::set<int> machines) {
   cut_ = std::move(machines);
   WakeWatches();
+}
+
+void SimEtcd::StallWatches(Micros time) {
+  watches_resume_ = queue_.now() + time;
+  watch_delay_ = 0;
 }
 
 void SimEtcd::SaveBackup() {

@@ -44,6 +44,8 @@ class SimEtcd {
   void set_loss_rate(double rate) { loss_rate_ = rate; }
   // Every watch fails, while other calls still work.
   void set_breaks_watches(bool breaks) { breaks_watches_ = breaks; }
+  // Watches send nothing for this time, and then without delay.
+  void StallWatches(Micros time);
   void SaveBackup();
   void RestoreBackup();
 
@@ -65,7 +67,7 @@ class SimEtcd {
   EventQueue& queue_;
   RandomStream random_;
   const Micros latency_;
-  const Micros watch_delay_ = random_.Pick({0, 50, 400}) * kMillisecond;
+  Micros watch_delay_ = random_.Pick({0, 50, 400}) * kMillisecond;
   // The size decides how the follower compares.
   const std::int64_t reported_bytes_ = random_.Chance(0.5) ? 1 << 30 : 0;
   const std::shared_ptr<storage::MemDisk> disk_ = std::make_shared<storage::MemDisk>();
@@ -77,6 +79,7 @@ class SimEtcd {
   std::uint64_t starts_ = 0;
   std::uint64_t index_offset_ = 0;  // a restored etcd begins a new log
   std::int64_t expired_revision_ = 0;
+  Micros watches_resume_ = 0;
   bool is_up_ = true;
   bool breaks_watches_ = false;
   std::set<int> cut_;
