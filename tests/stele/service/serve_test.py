@@ -79,6 +79,7 @@ class ServeTest(ServiceCase):
         self.serve()
         self.eventually(lambda: ask_dns(self.dns, WEB, prefix=b"\xc0\x0c")[0] == FORMERR)
         self.expect_dns("example.org", code=REFUSED)
+        self.eventually(lambda: self.get("/health")[0] == 200)
         for query, text in ("service=a/b", "must be a DNS name"), ("tag=a.b", 'tag "a.b"'):
             code, body = self.get("/v1/targets?" + query)
             self.assertEqual((code, text in body), (400, True), body)
