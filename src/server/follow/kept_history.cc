@@ -177,8 +177,9 @@ absl::StatusOr<KeptSigns> ExamineCompactedRevisions(const FollowMember& member,
   if (!found.unseen) return signs;
   STELE_TRY_ASSIGN(const std::string theirs, VersionAtSource(member, found.unseen->key(), last));
   // The histories parted in revisions that someone else has compacted, so nobody can tell why.
-  if (theirs != found.unseen->SerializeAsString())
+  if (theirs != found.unseen->SerializeAsString()) {
     signs.has_own_revisions = signs.has_clients = true;
+  }
   return signs;
 }
 
