@@ -10,7 +10,6 @@ import time
 from follow_case import FollowTest, HarmCase, start_steled, urls
 from follow_test import REFUSED
 from moving_case import Programs, enable_auth, end_all, main
-from recording_proxy import RecordingProxy
 from secure_members import Repeater, SecureMember, variables_in
 from tls_certificates import Authority
 from waiting import eventually
