@@ -146,7 +146,10 @@ TEST_F(HandshakeTest, WhoeverHasBegunEndsBeforeACrowdOfNewcomers) {
 TEST_F(HandshakeTest, UnfinishedOnesMakeRoomBeforeClientsDo) {
   RawSocket* const client = Connect(finished_and_request_);
   ExpectAnswer(client);
-  for (int i = 0; i < kConnections + 2; ++i) Connect(kHello);
+  // A connection that its loop has yet to see is spared as new, so the port fills only afterwards.
+  for (int i = 0; i < kConnections - 2; ++i) Connect(kHello);
+  ASSERT_TRUE(Eventually([&] { return steps_.hellos == kConnections - 2; }));
+  for (int i = 0; i < 4; ++i) Connect(kHello);
   ExpectAnswer(Connect(finished_and_request_));
   EXPECT_TRUE(client->Send(kRequest));
   ExpectAnswer(client);
