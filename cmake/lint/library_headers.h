@@ -15,7 +15,18 @@
 #include <absl/time/time.h>
 #include <gmock/gmock.h>
 #include <grpcpp/grpcpp.h>
+#include <proto/archive.pb.h>
+#include <proto/backup.pb.h>
+#include <proto/boot.pb.h>
+#include <proto/cluster.pb.h>
+#include <proto/command.pb.h>
+#include <proto/election.pb.h>
+#include <proto/etcd_import.pb.h>
+#include <proto/follow.pb.h>
+#include <proto/lock.pb.h>
+#include <proto/peer.pb.h>
 #include <proto/rpc.pb.h>
+#include <proto/stele.pb.h>
 #include <spdlog/spdlog.h>
 
 #include <condition_variable>
@@ -29,3 +40,6 @@
 #include <span>
 #include <thread>
 #include <variant>
+
+// Otherwise each file that logs would instantiate these templates again.
+inline void InstantiateFormatting() { spdlog::warn("{}", fmt::format("{}", 0)); }
