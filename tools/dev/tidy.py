@@ -1,4 +1,4 @@
-"""Runs clang-tidy once for each source file, unless it has found the same input clean before.
+"""Runs clang-tidy on each source file, unless it has found the same input clean before.
 
 usage: tidy.py COMPILE_COMMANDS DIRECTORY JOBS [FILE...]
 
@@ -10,6 +10,7 @@ import concurrent.futures
 import contextlib
 import functools
 import hashlib
+import itertools
 import json
 import os
 import pathlib
@@ -18,6 +19,7 @@ import shlex
 import subprocess
 import sys
 import time
+from typing import NamedTuple
 
 PLUGIN = "build/lint/own_code.so"
 LIBRARY_HEADERS = "cmake/lint/library_headers.h"
@@ -32,6 +34,16 @@ COMMON_FLAGS = ["-std=c++23", "-pthread", "-fstack-protector-strong", "-D_GLIBCX
                 "-Wno-cpp", f"--gcc-install-dir={LIBGCC.parent}"]
 NOISE = re.compile(r"^(.*warnings? generated|Suppressed|Use -).*\n", re.M)
 UNUSED_DAYS_MAX = 30
+SEPARATE_RUNS_MAX = 100
+BATCH_FILES_MAX = 16
+# Another file of a batch could make such a declaration look used.
+NEEDS_OWN_RUN = re.compile(r"^\s*(using [\w:]+;|namespace \w+ =)", re.M)
+
+
+class Unit(NamedTuple):
+    """What the build compiles at once."""
+    file: str
+    flags: list[str]
 
 
 def sources_of(unit: str) -> list[str]:
@@ -41,16 +53,27 @@ def sources_of(unit: str) -> list[str]:
     return re.findall(r'^#include "(.*\.cc)"', pathlib.Path(unit).read_text(), re.M)
 
 
-def read_flags(compile_commands: str, files: list[str]) -> dict[str, list[str]]:
+def read_units(compile_commands: str, files: list[str]) -> dict[str, Unit]:
     """By source file. A file of two targets is checked once."""
     wanted = {os.path.relpath(name) for name in files}
-    flags: dict[str, list[str]] = {}
+    units: dict[str, Unit] = {}
     for unit in json.loads(pathlib.Path(compile_commands).read_bytes()):
         words = shlex.split(NOT_FOR_CLANG.sub("", unit["command"]))[1:] + COMMON_FLAGS
         for name in map(os.path.relpath, sources_of(unit["file"])):
             if re.match(r"(src|examples|tests|bench|tools)/", name) and name in (wanted or [name]):
-                flags.setdefault(name, words)
-    return flags
+                units.setdefault(name, Unit(unit["file"], words))
+    return units
+
+
+def batches_of(names: list[str], units: dict[str, Unit]) -> list[list[str]]:
+    """Parsing headers takes most of the time, so a long run joins the files of one unit."""
+    groups: dict[str, list[str]] = {}
+    for name in names:
+        alone = len(names) <= SEPARATE_RUNS_MAX or NEEDS_OWN_RUN.search(
+            pathlib.Path(name).read_text())
+        groups.setdefault(name if alone else units[name].file, []).append(name)
+    return [group[start:start + BATCH_FILES_MAX] for group in groups.values()
+            for start in range(0, len(group), BATCH_FILES_MAX)]
 
 
 def portable(text: str) -> str:
@@ -135,28 +158,42 @@ def main(compile_commands: str, directory: str, jobs: str, *files: str) -> int:
     headers = LibraryHeaders(work)
     version = re.findall(r"version \S+", subprocess.getoutput("clang-tidy-22 --version"))
     setup = [*version, content_digest(CONFIGURATION), headers.digest]
-    flags = read_flags(compile_commands, list(files))
-    keys = {name: digest([*setup, name, file_digest(name), *flags[name]]) for name in flags}
-    due = [name for name in flags if not clean.has(keys[name])]
-    print(f"{len(flags) - len(due)} of {len(flags)} files are unchanged since a clean run")
+    units = read_units(compile_commands, list(files))
+    keys = {name: digest([*setup, name, file_digest(name), *units[name].flags]) for name in units}
+    due = [name for name in units if not clean.has(keys[name])]
+    print(f"{len(units) - len(due)} of {len(units)} files are unchanged since a clean run")
     precompiles = len(due) > 5
     if precompiles:
         headers.build()
 
-    def check(name: str) -> str:
-        depfile = work / f"{name.replace('/', '.')}.d"
-        # A file may clash with a library that it does not include, so findings are confirmed.
-        quick_flags = [*flags[name], "-include-pch", str(headers.path)]
-        if not precompiles or tidy(name, quick_flags, depfile):
-            if findings := tidy(name, flags[name], depfile):
-                return findings
-        clean.add(keys[name], [path for path in dependencies(depfile.read_text())
-                               if not path.endswith(".pch")])
+    def run(batch: list[str], *options: str) -> str:
+        source, stem = batch[0], work / batch[0].replace("/", ".")
+        if len(batch) > 1:
+            # The text is copied, because some checks skip included files.
+            source = str(stem)
+            stem.write_text("".join(pathlib.Path(name).read_text() for name in batch))
+        depfile = pathlib.Path(f"{stem}.d")
+        if findings := tidy(source, [*units[batch[0]].flags, *options], depfile):
+            return findings
+        paths = batch + [path for path in dependencies(depfile.read_text())
+                         if path != portable(source) and not path.endswith(".pch")]
+        for name in batch:
+            clean.add(keys[name], paths)
         return ""
 
+    def check(batch: list[str]) -> list[str]:
+        if precompiles and not run(batch, "-include-pch", str(headers.path)):
+            return [""] * len(batch)
+        # A file may clash with a library that it does not include, or with the rest of its batch,
+        # so findings are confirmed.
+        return [run(batch)] if len(batch) == 1 else [check([name])[0] for name in batch]
+
+    batches = batches_of(due, units)
     failures = 0
     with concurrent.futures.ThreadPoolExecutor(int(jobs)) as pool:
-        for number, (name, findings) in enumerate(zip(due, pool.map(check, due)), 1):
+        results = zip(itertools.chain(*batches),
+                      itertools.chain.from_iterable(pool.map(check, batches)))
+        for number, (name, findings) in enumerate(results, 1):
             print(findings or f"[{number}/{len(due)}] {name}", flush=True)
             failures += bool(findings)
     clean.drop_unused()
