@@ -131,7 +131,8 @@ ServiceSigns ServiceMonitor::ReadSigns() {
           .no_disk_has_room =
               !others.AnyHasRoom() && replica_.disk_level() != DiskSpace::Level::kEnough,
           .others_are_behind = others.AllAreBehind(),
-          .is_alone = others.is_alone};
+          .is_alone = others.is_alone,
+          .another_is_current = lasted(!others.AllAreBehind(), &another_is_current_since_)};
 }
 
 void ServiceMonitor::Decide() {

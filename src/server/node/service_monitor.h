@@ -61,6 +61,7 @@ class ServiceMonitor {
   absl::Duration no_leader_since_ = absl::InfiniteDuration();
   absl::Duration no_source_since_ = absl::InfiniteDuration();
   absl::Duration no_commit_since_ = absl::InfiniteDuration();
+  absl::Duration another_is_current_since_ = absl::InfiniteDuration();
   std::uint64_t commit_index_ = 0;  // at the last decision
   std::deque<Response> responses_;  // that the store has not reached yet
   // When the newest probe began that got a response, and that the log and the store have reached.

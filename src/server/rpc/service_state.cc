@@ -67,7 +67,10 @@ ServiceState DecideService(const ServiceState& before, const ServiceSigns& signs
   const bool is_shared =
       cause != Outage::kNoSource &&
       (signs.is_alone || (signs.others_are_behind && cause != Outage::kNoLeader));
-  const Outage outage = is_shared ? Outage::kNone : cause;
+  // Members finish a large delete at slightly different times, so only the difference counts.
+  ServiceSigns own = signs;
+  own.store_lag = std::min(signs.store_lag, signs.another_is_current);
+  const Outage outage = is_shared ? Outage::kNone : OutageOf(before, own, unit);
   ServiceState state{
       outage, cause,
       outage != Outage::kNone || signs.no_leader >= kStreamsEndAfterTimeouts * election_timeout};

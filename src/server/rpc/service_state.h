@@ -54,6 +54,8 @@ struct ServiceSigns {
   // Clients would gain nothing by going elsewhere.
   bool others_are_behind = false;
   bool is_alone = false;
+  // The time since the others were last all behind.
+  absl::Duration another_is_current = absl::InfiniteDuration();
 };
 
 // True some seconds before an outage, so that members which stall together know it of each other.

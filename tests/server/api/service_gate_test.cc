@@ -44,6 +44,17 @@ TEST(ServiceStateTest, AMemberRefusesOnlyWhatAnotherCouldServe) {
   EXPECT_EQ(OutageAt({.unconfirmed = Seconds(5), .others_are_behind = true}), Outage::kNoLeader);
 }
 
+TEST(ServiceStateTest, ALagThatAllMembersSharedIsNoOutageWhenTheFirstCatchesUp) {
+  EXPECT_EQ(
+      DecideService({}, {.store_lag = Seconds(60), .another_is_current = Seconds(9)}, Seconds(1)),
+      ServiceState{.not_ready = Outage::kBehind});
+  EXPECT_EQ(OutageAt({.store_lag = Seconds(60), .another_is_current = Seconds(10)}),
+            Outage::kBehind);
+  EXPECT_EQ(OutageAt({.log_lag = Seconds(5), .another_is_current = Seconds(1)}), Outage::kBehind);
+  EXPECT_EQ(OutageAt({.apply_blocked = Seconds(5), .another_is_current = Seconds(1)}),
+            Outage::kApply);
+}
+
 TEST(ServiceStateTest, AShortDiskServesWithoutCountingAndAFullOneRefuses) {
   EXPECT_EQ(DecideService({}, {.disk_is_short = true}, Seconds(1)),
             ServiceState{.not_ready = Outage::kNoSpace});
