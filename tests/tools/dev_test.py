@@ -259,6 +259,32 @@ class DevTest(unittest.TestCase):
                                   cwd=self.tree, capture_output=True, text=True, check=True)
             self.assertEqual(done.stdout, name + "\n")
 
+    def test_help_installs_and_builds_nothing(self):
+        for script in "tests/fuzz/run", "bench/comparison/slow_disk", "bench/discovery/compare":
+            fake = self.tree / script
+            fake.parent.mkdir(parents=True, exist_ok=True)
+            fake.write_text(f'#!/bin/sh\necho "{script} $*"\n')
+            fake.chmod(0o755)
+        general = self.dev("help").stdout
+        self.assertIn("./dev up", general)
+        for words, expected in [
+                *((f"{command} --help", general) for command in (
+                    "up", "test", "bench", "bench limits", "format", "lint", "build", "docs",
+                    "package")),
+                ("test --long -h", general),
+                ("fuzz --help", "tests/fuzz/run --help\n"),
+                ("bench slow-disk --rounds 3 -h", "bench/comparison/slow_disk --help\n"),
+                ("bench discovery --help", "bench/discovery/compare --help\n")]:
+            with self.subTest(words):
+                done = self.on_terminal(*words.split())
+                self.assertEqual((done.returncode, done.stdout, self.log.read_text()),
+                                 (0, expected, ""))
+
+    def test_an_unknown_benchmark_is_refused_before_the_build(self):
+        done = self.on_terminal("bench", "side_by_side")
+        self.assertEqual((done.returncode, self.log.read_text()), (1, ""))
+        self.assertIn("unknown benchmark 'side_by_side'", done.stderr)
+
     def test_default_ports(self):
         script = 'source tools/dev/ports.sh; client_ports "$DEFAULT_PORT" 3'
         ports = subprocess.check_output(["bash", "-c", script], cwd=self.tree, text=True)

@@ -1,11 +1,24 @@
 # shellcheck shell=bash
 # ./dev bench and ./dev fuzz. Sourced by ./dev.
 
-bench() {
-  bootstrap_with_references
-  case ${1:-} in
+# bench_script NAME: the script that runs this benchmark, or nothing if it has none.
+bench_script() {
+  case $1 in
     side-by-side | scale | slow-disk | bad-links | sustained | follow | follow-harm | two-builds)
-      local script=bench/comparison/${1//-/_}
+      echo "bench/comparison/${1//-/_}"
+      ;;
+    discovery) echo bench/discovery/compare ;;
+    instructions) echo bench/paths/count_instructions ;;
+  esac
+}
+
+bench() {
+  local script
+  script=$(bench_script "${1:-}")
+  [[ -n $script || ${1:--} == -* || $1 == limits ]] || fail "unknown benchmark '$1'; see ./dev help"
+  bootstrap_with_references
+  case ${script:-${1:-}} in
+    bench/comparison/*)
       shift
       build steled stele stele-bench
       if [[ $script != */scale && " $* " != *" --reference"* ]]; then
@@ -14,21 +27,21 @@ bench() {
       fi
       exec "$script" "$@"
       ;;
-    discovery)
+    bench/discovery/*)
       shift
       build steled stele stele_discovery_load
       [[ " $* " == *" --reference"* ]] || tools/references/install_consul
-      exec bench/discovery/compare "$@"
+      exec "$script" "$@"
       ;;
     limits)
       shift
       STELE_BENCHMARK=1 run_tests --long -V -R "^stele_($(alternatives benchmark_tests))\$" "$@"
       return
       ;;
-    instructions)
+    bench/paths/*)
       shift
       build hot_paths
-      exec bench/paths/count_instructions "$@"
+      exec "$script" "$@"
       ;;
   esac
   build stele_benchmarks
