@@ -22,6 +22,9 @@ target_compile_options(stele_options INTERFACE -Wno-cpp)
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
   # False positives of g++ 12's optimiser inside the standard library (PR 105329, 105651, 109849).
   target_compile_options(stele_options INTERFACE -Wno-restrict -Wno-stringop-overflow)
+elseif(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 18)
+  # Without this, clang gives some templates other names than they have in Abseil's libraries.
+  add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-fclang-abi-compat=17>)
 endif()
 
 if(STELE_FUZZ)
