@@ -40,8 +40,11 @@ void CheckValues(std::string_view text) {
     STELE_CHECK(*ParseGoDuration(absl::FormatDuration(*duration)) == *duration);
   }
   if (const auto url = ParseUrl(text); url.ok()) {
-    const auto again = ParseUrl((url->tls ? "https://" : "http://") + url->HostPort());
+    const auto again = ParseUrl(url->socket_path.empty()
+                                    ? (url->tls ? "https://" : "http://") + url->HostPort()
+                                    : (url->tls ? "unixs://" : "unix://") + url->socket_path);
     STELE_CHECK(again.ok() && again->host == url->host && again->port == url->port);
+    STELE_CHECK(again->tls == url->tls && again->socket_path == url->socket_path);
   }
   if (const auto members = ParseInitialCluster(text); members.ok()) {
     for (const InitialMember& member : *members) {
