@@ -40,9 +40,9 @@ void CheckValues(std::string_view text) {
     STELE_CHECK(*ParseGoDuration(absl::FormatDuration(*duration)) == *duration);
   }
   if (const auto url = ParseUrl(text); url.ok()) {
-    const auto again = ParseUrl(url->socket_path.empty()
-                                    ? (url->tls ? "https://" : "http://") + url->HostPort()
-                                    : (url->tls ? "unixs://" : "unix://") + url->socket_path);
+    const auto again =
+        ParseUrl(url->socket_path.empty() ? (url->tls ? "https://" : "http://") + url->HostPort()
+                                          : (url->tls ? "unixs://" : "unix://") + url->socket_path);
     STELE_CHECK(again.ok() && again->host == url->host && again->port == url->port);
     STELE_CHECK(again->tls == url->tls && again->socket_path == url->socket_path);
   }
