@@ -5,7 +5,7 @@
 #
 # `docker compose down` keeps the data, and `docker compose down --volumes` deletes it.
 x-member: &member
-  image: ${STELE_IMAGE:-localhost/stele:0.7.0}
+  image: ${STELE_IMAGE:-localhost/stele:0.8.0}
   user: "65532:65532"
   read_only: true
   cap_drop: [ALL]

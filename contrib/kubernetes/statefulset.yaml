@@ -75,7 +75,7 @@ spec:
                     app.kubernetes.io/name: stele
       containers:
         - name: stele
-          image: localhost/stele:0.7.0
+          image: localhost/stele:0.8.0
           imagePullPolicy: IfNotPresent
           command:
             - etcd

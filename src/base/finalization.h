@@ -15,11 +15,13 @@ inline constexpr char kFinalizeSetting[] = "release/finalized";
 // For a cluster that is not finalized: the newest earlier release to which it can go back.
 // `allowed_rule` is that of a member's report, where releases before 0.7.0 give 0.
 inline const char* ReleaseToGoBackTo(std::uint32_t allowed_rule) {
+  if (allowed_rule >= 6) return "0.7.0";
   return allowed_rule >= 5 ? "0.6.0" : "0.3.0";
 }
 
 // For a cluster that is finalized: the newest release that cannot open its data.
 inline const char* ReleaseLeftBehind(std::uint32_t allowed_rule) {
+  if (allowed_rule >= 7) return "0.7.0";
   return allowed_rule >= 6 ? "0.6.0" : "0.3.0";
 }
 

@@ -30,9 +30,11 @@ enum class ApplyRule : std::uint32_t {
   kRevocations = 5,
   // Large transactions are compressed in the log (store format 6).
   kPackedTxns = 6,
+  // Access ends with a member or a user, and an archive has one declared writer (store format 7).
+  kSafeDefaults = 7,
 };
 // What this program announces.
-inline constexpr auto kNewestApplyRule = ApplyRule::kPackedTxns;
+inline constexpr auto kNewestApplyRule = ApplyRule::kSafeDefaults;
 
 // The newest rule that the cluster may use. Rules up to 4 need no finalization.
 inline ApplyRule AllowedApplyRule(const ReadView& view) {

@@ -69,7 +69,7 @@ class OneProgramTest(FinalizeCase):
         self.assertTrue(logs_plainly("a" * 2000))
         member.call("stele/change-setting", name=b64("pki/revoked/none"), remove=True)
         self.assertIn("can go back to 0.6.0", self.ask(member, "--user=root:secret", "status"))
-        self.assertIn("Release 0.6.0 and earlier",
+        self.assertIn("Release 0.7.0 and earlier",
                       self.ask(member, "--user=root:secret", "cluster", "finalize"))
         self.assertFalse(logs_plainly("b" * 2000))
 
@@ -101,7 +101,7 @@ class TwoReleasesTest(FinalizeCase):
         member.binary = RELEASE
         member.start()
         self.assertEqual(member.process.wait(10), 1)
-        self.assertIn("format version 6", member.log_path.read_text())
+        self.assertIn("format version 7", member.log_path.read_text())
 
     def test_up_and_back_and_up_again_under_writes(self):
         members = self.bootstrap(3, EARLY_SNAPSHOTS, RELEASE)
@@ -126,7 +126,7 @@ class TwoReleasesTest(FinalizeCase):
         members[0].binary = RELEASE
         members[0].start()
         self.assertEqual(members[0].wait_for_exit(), 1)
-        self.assertIn("format version 6", members[0].log())
+        self.assertIn("format version 7", members[0].log())
         members[0].binary = self.server
         start_all(members[:1])
 

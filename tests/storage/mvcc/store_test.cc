@@ -484,10 +484,10 @@ TEST(StoredStateTest, OtherFormatIsRefused) {
   std::string bytes = EncodeStoredState({});
   ASSERT_TRUE(DecodeStoredState(bytes).ok());
   EXPECT_FALSE(DecodeStoredState(bytes + "x").ok());
-  bytes[0] = 7;
+  bytes[0] = 8;
   EXPECT_EQ(DecodeStoredState(bytes).status(),
             absl::FailedPreconditionError(
-                "the store has format version 7; this program knows only versions 2 to 6"));
+                "the store has format version 8; this program knows only versions 2 to 7"));
 }
 
 // The history of a range may be full of records that a compaction has removed.
