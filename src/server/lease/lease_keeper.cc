@@ -188,7 +188,8 @@ void LeaseKeeper::Handle(RaftLoop::RoleChange change) {
   const absl::Duration now = clock_->Now();
   const bool is_deposed = was_leader && (!is_leader_ || term_ != former_term);
   const bool has_transferred = change.is_planned && term_ != former_term;
-  if (is_deposed && (has_transferred || now - paused_until_ < 3 * options_.election_timeout)) {
+  if (is_deposed && !is_stopping_ &&
+      (has_transferred || now - paused_until_ < 3 * options_.election_timeout)) {
     handover_ = MakeHandover(former_term, now);
   }
   if (is_deposed) checkpoints_.reset();
@@ -253,8 +254,7 @@ bool LeaseKeeper::WithdrawFromCheckpoint(std::int64_t id) {
 
 // This member answers no renewal after it was deposed, so these times cover all that it promised.
 LeaseHandover LeaseKeeper::MakeHandover(raft::Term term, absl::Duration now) const {
-  LeaseHandover handover{
-      term, {}, known_index_, [last = handed_over_, term] { *last = term.value; }};
+  LeaseHandover handover{term, {}, known_index_};
   for (const std::int64_t id : deadlines_.IdsByDeadline()) {
     handover.remaining.emplace_back(id, deadlines_.Find(id)->deadline - now);
   }

@@ -39,8 +39,7 @@ namespace stele::server {
 struct LeaseHandover {
   raft::Term term;  // in which it led
   std::vector<std::pair<std::int64_t, absl::Duration>> remaining;
-  raft::Index index = {};               // up to which it knew all grants; 0: unknown
-  std::function<void()> ended = [] {};  // the attempt to deliver it
+  raft::Index index = {};  // up to which it knew all grants; 0: unknown
 };
 
 // How a member asks another one. Any thread; `done` exactly once, within a bounded time.
@@ -96,8 +95,9 @@ class LeaseKeeper final : public Pump, public LeaseClock {
   void OnApplied(raft::Index index) { posted_index_.store(index.value, std::memory_order_release); }
   void OnRoleChange(const RaftLoop::RoleChange& change);
 
-  // The last term whose handover has been attempted. Any thread.
-  raft::Term handed_over() const { return {*handed_over_}; }
+  // The member stops, and so hands over no deadlines. Its clients may have no other endpoint, and
+  // get the whole TTL from the next leader to come back. Any thread.
+  void OnStopping() { is_stopping_ = true; }
   std::uint64_t renewals() const { return renewals_.value(); }  // any thread
   std::size_t lease_count() const { return lease_count_; }      // any thread
 
@@ -192,8 +192,7 @@ class LeaseKeeper final : public Pump, public LeaseClock {
   raft::Index loaded_index_;  // the grants up to it came from the store, without their indexes
   raft::Index known_index_;   // deadlines_ has all grants up to it
   std::shared_ptr<CheckpointWriter> checkpoints_;  // while it leads, if they are on
-  const std::shared_ptr<std::atomic<std::uint64_t>> handed_over_ =
-      std::make_shared<std::atomic<std::uint64_t>>(0);
+  std::atomic<bool> is_stopping_ = false;
   Counter renewals_;
   std::atomic<std::size_t> lease_count_ = 0;  // of deadlines_
   bool is_following_ = false;                 // leases then expire in the followed cluster

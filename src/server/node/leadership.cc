@@ -55,7 +55,7 @@ void Leadership::TryTransfer(const char* why, raft::Term term, int attempts) {
 void Leadership::TransferLeadership() {
   const absl::Duration patience = absl::Milliseconds(options_.election_timeout_ms);
   const absl::Duration deadline = host_.Now() + patience;
-  const raft::Term term{replica_.raft_term()};
+  replica_.lease_keeper().OnStopping();
   raft::NodeId target = raft::kNoNode;
   while (replica_.facts().is_leader && host_.Now() < deadline) {
     const std::optional<raft::Status> now = replica_.AwaitRaftStatus(&host_, patience);
@@ -66,11 +66,6 @@ void Leadership::TransferLeadership() {
       target = best;
       replica_.raft_loop().Post(TransferInput{target});
     }
-    host_.Sleep(kPollInterval / 4);
-  }
-  const LeaseKeeper& leases = replica_.lease_keeper();
-  while (target != raft::kNoNode && leases.lease_count() > 0 && leases.handed_over() < term &&
-         host_.Now() < deadline) {
     host_.Sleep(kPollInterval / 4);
   }
 }

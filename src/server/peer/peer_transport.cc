@@ -261,11 +261,10 @@ void PeerTransport::HandOver(raft::NodeId leader, LeaseHandover handover) {
     lease->set_id(id);
     lease->set_remaining_ms(absl::ToInt64Milliseconds(remaining) + 1);  // never rounded down
   }
-  loop_->Post([this, leader, bytes = wire.SerializeAsString(), ended = handover.ended] {
+  loop_->Post([this, leader, bytes = wire.SerializeAsString()] {
     PeerLink* link = Link(leader);
-    if (link == nullptr) return ended();
-    link->Ask("/stelepb.Peer/HandOverLeases", bytes, kAskTimeout,
-              [ended](const auto& /*reply*/) { ended(); });
+    if (link == nullptr) return;
+    link->Ask("/stelepb.Peer/HandOverLeases", bytes, kAskTimeout, [](const auto& /*reply*/) {});
   });
 }
 
