@@ -52,6 +52,7 @@ class RevisionView : public storage::ReadView {
     return absl::UnimplementedError("");
   }
   absl::Status ReadOnlyTxn(const etcdserverpb::TxnRequest& /*request*/,
+                           storage::RangeBounds /*bounds*/,
                            etcdserverpb::TxnResponse* /*response*/) const override {
     return absl::UnimplementedError("");
   }

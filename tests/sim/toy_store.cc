@@ -35,6 +35,7 @@ absl::Status ToyView::Range(const etcdserverpb::RangeRequest& /*request*/,
 }
 
 absl::Status ToyView::ReadOnlyTxn(const etcdserverpb::TxnRequest& /*request*/,
+                                  storage::RangeBounds /*bounds*/,
                                   etcdserverpb::TxnResponse* /*response*/) const {
   return NoKeys();
 }

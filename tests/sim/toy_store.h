@@ -42,7 +42,7 @@ class ToyView final : public storage::ReadView {
   std::int64_t compact_revision() const override { return -1; }
   absl::Status Range(const etcdserverpb::RangeRequest& request,
                      etcdserverpb::RangeResponse* response) const override;
-  absl::Status ReadOnlyTxn(const etcdserverpb::TxnRequest& request,
+  absl::Status ReadOnlyTxn(const etcdserverpb::TxnRequest& request, storage::RangeBounds /*bounds*/,
                            etcdserverpb::TxnResponse* response) const override;
   absl::Status ReadEvents(std::string_view key, std::string_view range_end, std::int64_t from,
                           bool with_prev_kv, std::size_t bytes_max, std::size_t revisions_max,

@@ -22,7 +22,7 @@ class ArchivePort {
                                   const stelepb::RevisionAtRequest& request,
                                   stelepb::RevisionAtResponse* response) = 0;
   virtual absl::Status Range(const storage::ReadView& live,
-                             const etcdserverpb::RangeRequest& request,
+                             const etcdserverpb::RangeRequest& request, storage::RangeBounds bounds,
                              etcdserverpb::RangeResponse* response) = 0;
   // Blocks for as long as the storage takes.
   virtual absl::StatusOr<stelepb::CheckBackupResponse> Check(

@@ -17,8 +17,6 @@ namespace pb = etcdserverpb;
 using Deletes = std::vector<const pb::DeleteRangeRequest*>;
 using Operations = google::protobuf::RepeatedPtrField<pb::RequestOp>;
 
-// What a previous key-value with a small value takes as an object and serialised.
-constexpr std::uint64_t kPreviousBytes = 512;
 // Keys that are counted on the thread of the reads, which takes a few milliseconds.
 constexpr std::uint64_t kShortCountKeys = 10'000;
 
@@ -37,28 +35,18 @@ void AddRangeDeletes(const Operations& operations, Deletes* deletes) {
 struct Check {
   Deletes deletes;
   std::uint64_t keys_max = 0;
-  bool is_for_prev_kv = false;
 };
 
-void AddChecks(const DeleteLimits& limits, Deletes deletes, std::vector<Check>* checks) {
-  if (deletes.empty()) return;
-  checks->push_back({deletes, limits.keys_max, /*is_for_prev_kv=*/false});
-  std::erase_if(deletes, [](const pb::DeleteRangeRequest* each) { return !each->prev_kv(); });
-  const std::uint64_t previous_max = limits.response_bytes / kPreviousBytes;
-  if (deletes.empty() || previous_max >= limits.keys_max) return;
-  checks->push_back({std::move(deletes), previous_max, /*is_for_prev_kv=*/true});
-}
-
 // Both branches of a transaction are checked, because only apply knows which one is taken.
-std::vector<Check> ChecksOf(const DeleteLimits& limits, const stelepb::Command& command) {
+std::vector<Check> ChecksOf(std::uint64_t keys_max, const stelepb::Command& command) {
   std::vector<Check> checks;
   if (!command.delete_range().range_end().empty()) {
-    AddChecks(limits, {&command.delete_range()}, &checks);
+    checks.push_back({{&command.delete_range()}, keys_max});
   }
   for (const Operations* branch : {&command.txn().success(), &command.txn().failure()}) {
     Deletes deletes;
     AddRangeDeletes(*branch, &deletes);
-    AddChecks(limits, std::move(deletes), &checks);
+    if (!deletes.empty()) checks.push_back({std::move(deletes), keys_max});
   }
   return checks;
 }
@@ -71,8 +59,7 @@ bool StoreIsWithin(const storage::ReadView& view, const Check& check) {
 absl::Status TooManyKeysError(const Check& check) {
   return absl::InvalidArgumentError(absl::StrCat(
       "stele: the delete covers more than ", check.keys_max,
-      check.is_for_prev_kv ? " keys with prev_kv (--stele-large-response-bytes); omit prev_kv, or"
-                           : " keys (--stele-max-delete-keys);",
+      " keys (--stele-max-delete-keys);"
       " split it into requests for narrower ranges, such as longer prefixes. `stele get KEY "
       "RANGE_END --count-only -w fields` counts the keys of a range"));
 }
@@ -103,9 +90,9 @@ absl::Status RunCheck(const storage::ReadView& view, Check check, std::uint64_t 
   return absl::OkStatus();
 }
 
-absl::Status RunChecks(const storage::ReadView& view, const DeleteLimits& limits,
+absl::Status RunChecks(const storage::ReadView& view, std::uint64_t keys_max,
                        const stelepb::Command& command, std::uint64_t read_max) {
-  for (Check& check : ChecksOf(limits, command)) {
+  for (Check& check : ChecksOf(keys_max, command)) {
     STELE_TRY(RunCheck(view, std::move(check), read_max));
   }
   return absl::OkStatus();
@@ -113,7 +100,7 @@ absl::Status RunChecks(const storage::ReadView& view, const DeleteLimits& limits
 
 // A command between its arrival and its proposal.
 struct Candidate : std::enable_shared_from_this<Candidate> {
-  DeleteLimits limits;
+  std::uint64_t keys_max = 0;
   Reader* reader = nullptr;
   std::shared_ptr<LargeAnswers> large_answers;
   std::shared_ptr<Call> call;
@@ -123,7 +110,7 @@ struct Candidate : std::enable_shared_from_this<Candidate> {
   // Small deletes pass here, without a round trip to the leader.
   void CountBriefly(const absl::StatusOr<Reader::View>& view) {
     if (!view.ok()) return call->Finish(view.status());
-    if (RunChecks(**view, limits, command, kShortCountKeys).ok()) return admitted(&command);
+    if (RunChecks(**view, keys_max, command, kShortCountKeys).ok()) return admitted(&command);
     // A stale view must not refuse a range that the client has just made smaller.
     reader->Linearizable([self = shared_from_this()](const absl::StatusOr<Reader::View>& newest) {
       if (!newest.ok()) return self->call->Finish(newest.status());
@@ -134,7 +121,7 @@ struct Candidate : std::enable_shared_from_this<Candidate> {
 
   void CountFully(const storage::ReadView& view) {
     const absl::Status status =
-        RunChecks(view, limits, command, std::numeric_limits<std::uint64_t>::max());
+        RunChecks(view, keys_max, command, std::numeric_limits<std::uint64_t>::max());
     if (!status.ok()) return call->Finish(status);
     if (!call->ended()) admitted(&command);
   }
@@ -143,7 +130,8 @@ struct Candidate : std::enable_shared_from_this<Candidate> {
 }  // namespace
 
 bool DeleteLimit::NeedsCount(const stelepb::Command& command) const {
-  const std::vector<Check> checks = ChecksOf(limits_, command);
+  if (keys_max_ == kNone) return false;
+  const std::vector<Check> checks = ChecksOf(keys_max_, command);
   if (checks.empty()) return false;
   const Reader::View view = reader_->Serializable();
   return !std::ranges::all_of(checks,
@@ -153,7 +141,7 @@ bool DeleteLimit::NeedsCount(const stelepb::Command& command) const {
 void DeleteLimit::Count(const std::shared_ptr<Call>& call, stelepb::Command command,
                         Admitted admitted) const {
   auto candidate = std::make_shared<Candidate>();
-  candidate->limits = limits_;
+  candidate->keys_max = keys_max_;
   candidate->reader = reader_;
   candidate->large_answers = large_answers_;
   candidate->call = call;

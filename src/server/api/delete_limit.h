@@ -17,22 +17,15 @@
 
 namespace stele::server {
 
-struct DeleteLimits {
-  // The most keys that the range deletes of one request may cover.
-  std::uint64_t keys_max = std::numeric_limits<std::uint64_t>::max();
-  // Memory for the previous key-values that a request asks for. Every member builds them.
-  std::uint64_t response_bytes = std::numeric_limits<std::uint64_t>::max();
-};
-
 // Thread-safe.
 class DeleteLimit {
  public:
+  static constexpr std::uint64_t kNone = std::numeric_limits<std::uint64_t>::max();
   using Admitted = absl::AnyInvocable<void(stelepb::Command*)>;
 
   // `reader` outlives this. `large_answers` runs the long counts; it may be null.
-  DeleteLimit(const DeleteLimits& limits, Reader* reader,
-              std::shared_ptr<LargeAnswers> large_answers)
-      : limits_(limits), reader_(reader), large_answers_(std::move(large_answers)) {}
+  DeleteLimit(std::uint64_t keys_max, Reader* reader, std::shared_ptr<LargeAnswers> large_answers)
+      : keys_max_(keys_max), reader_(reader), large_answers_(std::move(large_answers)) {}
 
   // False if the command deletes no range, or the whole store is within the limit. Reads no keys.
   bool NeedsCount(const stelepb::Command& command) const;
@@ -41,7 +34,7 @@ class DeleteLimit {
   void Count(const std::shared_ptr<Call>& call, stelepb::Command command, Admitted admitted) const;
 
  private:
-  const DeleteLimits limits_;
+  const std::uint64_t keys_max_;
   Reader* const reader_;
   const std::shared_ptr<LargeAnswers> large_answers_;
 };

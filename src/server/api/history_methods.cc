@@ -7,8 +7,8 @@
 #include "proto/stele.pb.h"
 #include "src/base/status_macros.h"
 #include "src/server/api/archive_port.h"
+#include "src/server/api/bounded_read.h"
 #include "src/server/api/folders.h"
-#include "src/server/api/large_answers.h"
 #include "src/server/api/validate.h"
 #include "src/server/auth/method_access.h"
 #include "src/server/rpc/headers.h"
@@ -28,30 +28,27 @@ absl::Status CheckInView(CallGuard* guard, const std::string& path, Call& call,
 }
 
 // A linearizable read that may take tens of milliseconds, and so waits its turn with the large
-// responses. `read(view, request, &response)` returns a status.
+// responses. `read(view, request, bounds, &response)` returns a status. One that returns a page of
+// a fixed size needs no bounds.
 template <class Request, class Response, class Read>
 void AddSlowRead(const std::string& path, const ClientPorts& ports, MethodRows* rows, Read read) {
-  const auto respond = [path, read, facts = ports.facts, guard = ports.guard](
-                           const storage::ReadView& view, const Request& request, Call* call) {
-    Response response;
-    absl::Status status = CheckInView(guard, path, *call, view, request);
-    if (status.ok()) status = read(view, request, &response);
-    if (!status.ok()) return call->Finish(status);
-    FillHeader(*facts, view.current_revision(), response.mutable_header());
-    call->Reply(response.SerializeAsString());
-  };
   rows->AddUnary<Request>(
       path, ports.facts,
-      [respond, reader = ports.reader, large = ports.large_answers](
+      [path, read, ports = std::make_shared<const ClientPorts>(ports)](
           const std::shared_ptr<Call>& call, const std::shared_ptr<const Request>& request) {
-        reader->Linearizable(
-            [respond, large, call, request](const absl::StatusOr<Reader::View>& view) {
-              if (!view.ok()) return call->Finish(view.status());
-              auto make = [respond, call, request, view = *view] {
-                respond(*view, *request, call.get());
-              };
-              large == nullptr ? make() : large->Add(call, std::move(make));
-            });
+        ports->reader->Linearizable([=](const absl::StatusOr<Reader::View>& view) {
+          if (!view.ok()) return call->Finish(view.status());
+          LargeAnswers* const large = ports->large_answers.get();
+          const auto respond = [=](storage::RangeBounds bounds) {
+            Response response;
+            STELE_TRY(CheckInView(ports->guard, path, *call, **view, *request));
+            STELE_TRY(read(**view, *request, bounds, &response));
+            response.mutable_header()->set_revision((*view)->current_revision());
+            return SendResponse(*ports->facts, &response, bounds, large, call.get());
+          };
+          large == nullptr ? ReadWithinBudget(large, call, respond)
+                           : ReadInTurn(*large, call, respond);
+        });
       });
 }
 
@@ -75,26 +72,31 @@ void AddCheckBackup(const ClientPorts& ports, ArchivePort* archive, MethodRows* 
 void AddHistoryMethods(const ClientPorts& ports, ArchivePort* archive, MethodRows* rows) {
   AddSlowRead<stelepb::HistoryRequest, stelepb::HistoryResponse>(
       "/stelepb.Stele/History", ports, rows,
-      [archive](const storage::ReadView& view, const auto& request, auto* response) {
+      [archive](const storage::ReadView& view, const auto& request, auto /*bounds*/,
+                auto* response) {
         return archive == nullptr ? view.ReadChangeLog(request, response)
                                   : archive->History(view, request, response);
       });
   AddSlowRead<stelepb::RevisionAtRequest, stelepb::RevisionAtResponse>(
       "/stelepb.Stele/RevisionAt", ports, rows,
-      [archive](const storage::ReadView& view, const auto& request, auto* response) {
+      [archive](const storage::ReadView& view, const auto& request, auto /*bounds*/,
+                auto* response) {
         return archive == nullptr ? view.RevisionAt(request.time_ms(), response)
                                   : archive->RevisionAt(view, request, response);
       });
   AddSlowRead<etcdserverpb::RangeRequest, etcdserverpb::RangeResponse>(
       "/stelepb.Stele/RangeArchive", ports, rows,
-      [archive](const storage::ReadView& view, const auto& request, auto* response) {
+      [archive](const storage::ReadView& view, const auto& request, auto bounds, auto* response) {
         STELE_TRY(ValidateRange(request));
-        return archive == nullptr ? view.Range(request, response)
-                                  : archive->Range(view, request, response);
+        return archive == nullptr ? view.RangeWithin(request, {}, &bounds, response)
+                                  : archive->Range(view, request, bounds, response);
       });
   AddCheckBackup(ports, archive, rows);
-  AddSlowRead<stelepb::ListFolderRequest, stelepb::ListFolderResponse>("/stelepb.Stele/ListFolder",
-                                                                       ports, rows, &ListFolder);
+  AddSlowRead<stelepb::ListFolderRequest, stelepb::ListFolderResponse>(
+      "/stelepb.Stele/ListFolder", ports, rows,
+      [](const storage::ReadView& view, const auto& request, auto /*bounds*/, auto* response) {
+        return ListFolder(view, request, response);
+      });
 }
 
 }  // namespace stele::server

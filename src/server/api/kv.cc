@@ -5,14 +5,16 @@
 #include <utility>
 #include <variant>
 
+#include "absl/strings/str_cat.h"
 #include "src/base/change_message.h"
-#include "src/server/api/large_answers.h"
-#include "src/server/api/read_size.h"
+#include "src/base/status_macros.h"
+#include "src/server/api/bounded_read.h"
 #include "src/server/api/validate.h"
 #include "src/server/metrics/room_meters.h"
 #include "src/server/rpc/errors.h"
 #include "src/server/rpc/headers.h"
 #include "src/storage/state_machine/command_cost.h"
+#include "src/storage/state_machine/response_reads.h"
 
 namespace stele::server {
 namespace {
@@ -20,30 +22,16 @@ namespace {
 namespace pb = etcdserverpb;
 using CallPtr = std::shared_ptr<Call>;
 
-// What is answered at once: more keys or bytes are for LargeAnswers.
-constexpr storage::RangeBounds kSmallAnswer = {.keys_max = 128,
-                                               .bytes_max = std::size_t{64} << 10U};
-
-// Whoever may have made a large answer has `large` count what is not taken.
-void Send(std::string&& answer, const LargeAnswers* large, Call* call) {
-  if (large == nullptr || answer.size() <= kSmallAnswer.bytes_max) {
-    return call->Reply(std::move(answer));
-  }
-  // The allocator reuses pages, so the unused part of a buffer takes memory too.
-  const std::size_t size = answer.capacity();
-  call->ReplyShared(large->memory().Hold(std::move(answer), size));
-}
-
 std::string EncodedHeader(const NodeFacts& facts, const storage::ReadView& view) {
   pb::RangeResponse only_header;
   FillHeader(facts, view.current_revision(), only_header.mutable_header());
   return only_header.SerializeAsString();
 }
 
-// Large values are sent from where the store holds them. Returns what a LargeAnswers::Read does.
-bool AnswerLargeRange(const NodeFacts& facts, const storage::ReadView& view,
-                      const pb::RangeRequest& request, const LargeAnswers& large,
-                      std::size_t allowance, RangeTimer timer, Call* call) {
+// Large values are sent from where the store holds them.
+absl::Status AnswerLargeRange(const NodeFacts& facts, const storage::ReadView& view,
+                              const pb::RangeRequest& request, const storage::RangeBounds& bounds,
+                              const LargeAnswers& large, RangeTimer timer, Call* call) {
   struct Response {
     std::string own;
     storage::Splices splices;
@@ -51,47 +39,25 @@ bool AnswerLargeRange(const NodeFacts& facts, const storage::ReadView& view,
   Response response{.own = EncodedHeader(facts, view), .splices = {}};
   const std::size_t header_bytes = response.own.size();
   timer.BeginReading();
-  const std::size_t bytes_max = ReadBudget(*call, allowance);
-  const absl::Status status = FitsInMemory(view, request, bytes_max)
-                                  ? view.EncodeSplicedRange(request, {.bytes_max = bytes_max},
-                                                            &response.own, &response.splices)
-                                  : absl::CancelledError();
-  if (absl::IsCancelled(status) && allowance < large.read_bytes_max()) return false;
-  timer.End(status.ok());
-  if (!status.ok()) {
-    call->Finish(absl::IsCancelled(status) ? ReadTooLargeError(bytes_max) : status);
-    return true;
-  }
+  STELE_TRY(view.EncodeSplicedRange(request, bounds, &response.own, &response.splices));
+  timer.End(true);
   if (response.splices.values.empty()) {
-    Send(std::move(response.own), &large, call);
-    return true;
+    return SendResponse(std::move(response.own), bounds, &large, call, [] {});
   }
   // An empty splice makes the header a piece of its own.
   response.splices.values.insert(response.splices.values.begin(), {header_bytes, {}});
   const std::size_t size = response.own.capacity() + response.splices.bytes;
   const std::shared_ptr<const Response> held = large.memory().Hold(std::move(response), size);
   call->ReplyInPieces(held->splices.Pieces(held->own), held);
-  return true;
+  return absl::OkStatus();
 }
 
-// `large` is null for a transaction whose response is small. Returns what a LargeAnswers::Read
-// does.
-bool AnswerReadOnlyTxn(const NodeFacts& facts, const storage::ReadView& view,
-                       const pb::TxnRequest& request, const LargeAnswers* large,
-                       std::size_t allowance, const OutcomeTimer& timer, Call* call) {
-  const std::size_t budget = ReadBudget(*call, allowance);
-  const bool fits = FitsInMemory(view, request, budget);
-  if (!fits && large != nullptr && allowance < large->read_bytes_max()) return false;
-  pb::TxnResponse response;
-  absl::Status status = fits ? view.ReadOnlyTxn(request, &response) : ReadTooLargeError(budget);
-  timer.End(status.ok());
-  std::string bytes;
-  if (status.ok()) {
-    FillHeader(facts, response.header().revision(), response.mutable_header());
-    if (!response.SerializeToString(&bytes)) status = MessageTooLargeError();
-  }
-  status.ok() ? Send(std::move(bytes), large, call) : call->Finish(status);
-  return true;
+template <class Timer>
+auto EndsAsFailed(Timer timer) {
+  return [timer](const absl::Status& status) {
+    timer.End(false);
+    return status;
+  };
 }
 
 void AnswerRange(const NodeFacts& facts, const Reader::View& view,
@@ -99,24 +65,69 @@ void AnswerRange(const NodeFacts& facts, const Reader::View& view,
                  const std::shared_ptr<LargeAnswers>& large, RangeTimer timer,
                  const CallPtr& call) {
   storage::RangeBounds bounds;
-  if (large != nullptr) bounds = kSmallAnswer;
+  if (large != nullptr) bounds = kSmallResponse;
   // Whoever names so high a limit expects as much.
   if (std::cmp_greater(request->limit(), bounds.keys_max)) bounds.keys_max = 0;
   std::string bytes = EncodedHeader(facts, *view);
   timer.BeginReading();
-  const absl::Status status = view->EncodeRange(*request, bounds, &bytes);
-  const bool is_large =
-      absl::IsCancelled(status) || (bytes.size() > bounds.bytes_max && large->memory().IsShort());
-  if (!is_large) {
-    timer.End(status.ok());
-    return status.ok() ? Send(std::move(bytes), large.get(), call.get()) : call->Finish(status);
+  absl::Status status = view->EncodeRange(*request, bounds, &bytes);
+  if (status.ok()) {
+    status =
+        SendResponse(std::move(bytes), bounds, large.get(), call.get(), [&] { timer.End(true); });
   }
-  large->AddRead(call, [&facts, view, request, large, timer, call](std::size_t allowance) {
-    return AnswerLargeRange(facts, *view, *request, *large, allowance, timer, call.get());
-  });
+  if (status.ok()) return;
+  if (large == nullptr || !absl::IsCancelled(status)) {
+    return call->Finish(EndsAsFailed(timer)(status));
+  }
+  ReadInTurn(
+      *large, call,
+      [&facts, view, request, large, timer, call](const storage::RangeBounds& budget) {
+        return AnswerLargeRange(facts, *view, *request, budget, *large, timer, call.get());
+      },
+      EndsAsFailed(timer));
 }
 
-// What the handlers work with; shared by all rows.
+void AnswerReadOnlyTxn(const NodeFacts& facts, const Reader::View& view,
+                       const std::shared_ptr<const pb::TxnRequest>& request,
+                       const std::shared_ptr<LargeAnswers>& large, const OutcomeTimer& timer,
+                       const CallPtr& call) {
+  ReadWithinBudget(
+      large.get(), call,
+      [&facts, view, request, large, timer, call](const storage::RangeBounds& bounds) {
+        pb::TxnResponse response;
+        STELE_TRY(view->ReadOnlyTxn(*request, bounds, &response));
+        return SendResponse(facts, &response, bounds, large.get(), call.get(),
+                            [&] { timer.End(true); });
+      },
+      EndsAsFailed(timer));
+}
+
+// Reads what apply has left out of the response. The command stands whatever comes of that, so an
+// error must not look like a refusal.
+template <class Response>
+void AnswerApplied(const NodeFacts& facts, storage::CommandResult result,
+                   const std::shared_ptr<LargeAnswers>& large, const CallPtr& call) {
+  const auto* const txn = std::get_if<pb::TxnResponse>(&result.response);
+  const char* const what = txn == nullptr     ? "write"
+                           : txn->succeeded() ? "success branch of the transaction"
+                                              : "failure branch of the transaction";
+  const auto explain = [what, revision = result.revision](const absl::Status& status) {
+    return absl::Status(status.code(),
+                        absl::StrCat("stele: the ", what, " took effect at revision ", revision,
+                                     ", but its response is lost: ", status.message()));
+  };
+  ReadWithinBudget(
+      large.get(), call,
+      [&facts, applied = std::move(result), large, call](const storage::RangeBounds& bounds) {
+        storage::CommandResult whole = applied;
+        STELE_TRY(storage::CompleteResponse(bounds, &whole));
+        return SendResponse(facts, &std::get<Response>(whole.response), bounds, large.get(),
+                            call.get());
+      },
+      explain);
+}
+
+// What the handlers work with; shared by all rows, which outlive their calls.
 struct Kv {
   KvLimits limits;
   const NodeFacts* facts;
@@ -166,8 +177,11 @@ void Kv::AnswerFromView(CallPtr call, bool serializable, RangeTimer timer, Reply
 
 template <class Response>
 void Kv::AnswerFromApply(const CallPtr& call, stelepb::Command* command) const {
-  proposer->ProposeFor(call, command, [facts = facts, call](storage::CommandResult result) {
+  proposer->ProposeFor(call, command, [this, call](storage::CommandResult result) {
     if (!result.status.ok()) return call->Finish(result.status);
+    if (result.reads != nullptr) {
+      return AnswerApplied<Response>(*facts, std::move(result), large_answers, call);
+    }
     ReplyWithHeader(*facts, call.get(), &std::get<Response>(result.response));
   });
 }
@@ -175,8 +189,8 @@ void Kv::AnswerFromApply(const CallPtr& call, stelepb::Command* command) const {
 template <class Response>
 void Kv::AnswerWithinDeleteLimit(const CallPtr& call, stelepb::Command* command) const {
   if (!delete_limit.NeedsCount(*command)) return AnswerFromApply<Response>(call, command);
-  delete_limit.Count(call, std::move(*command), [kv = *this, call](stelepb::Command* admitted) {
-    kv.AnswerFromApply<Response>(call, admitted);
+  delete_limit.Count(call, std::move(*command), [this, call](stelepb::Command* admitted) {
+    AnswerFromApply<Response>(call, admitted);
   });
 }
 
@@ -238,20 +252,14 @@ void Kv::Txn(CallPtr call, std::unique_ptr<pb::TxnRequest> request) const {
     if (meters != nullptr) meters->read_only_txns.AddFromAny();
     return AnswerFromView(
         std::move(call), nature.serializable, RangeTimer(nullptr),
-        [facts = facts, guard = guard, large = nature.may_be_large ? large_answers : nullptr,
-         reads = read_meters(),
+        [facts = facts, guard = guard, large = large_answers, reads = read_meters(),
          request = std::shared_ptr<const pb::TxnRequest>(std::move(request))](
             const Reader::View& view, const CallPtr& asked) {
           const OutcomeTimer timer(reads, &ReadMeters::read_only_txns);
           absl::Status refused = MayRead(guard, *asked, *view, *request);
           if (!refused.ok()) timer.End(false);
           if (!refused.ok()) return asked->Finish(refused);
-          auto read = [facts, large, request, view, asked, timer](std::size_t allowance) {
-            return AnswerReadOnlyTxn(*facts, *view, *request, large.get(), allowance, timer,
-                                     asked.get());
-          };
-          if (large != nullptr) return large->AddRead(asked, std::move(read));
-          read(kMessageBytesMax);
+          AnswerReadOnlyTxn(*facts, view, request, large, timer, asked);
         });
   }
   stelepb::Command command;
@@ -298,7 +306,7 @@ void AddKvMethods(const KvLimits& limits, const ClientPorts& ports,
   const auto kv = std::make_shared<const Kv>(
       Kv{limits, facts, ports.proposer, ports.reader, ports.guard, ports.compaction,
          std::move(quota), ports.meters, ports.hits, ports.large_answers,
-         DeleteLimit(limits.deletes, ports.reader, ports.large_answers)});
+         DeleteLimit(limits.delete_keys_max, ports.reader, ports.large_answers)});
   const auto row = [&](auto request, const char* path, auto method) {
     using Request = decltype(request);
     rows->AddUnary<Request>(path, facts,

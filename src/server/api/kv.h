@@ -12,7 +12,8 @@ namespace stele::server {
 
 struct KvLimits {
   int txn_ops_max = 128;
-  DeleteLimits deletes = {};
+  // The most keys that the range deletes of one request may cover.
+  std::uint64_t delete_keys_max = DeleteLimit::kNone;
 };
 
 // Adds the rows of etcdserverpb.KV but RangeStream, and Stele.Commit.

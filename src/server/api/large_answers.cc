@@ -14,7 +14,8 @@ constexpr std::size_t kLeastShare = 256;
 
 }  // namespace
 
-void LargeAnswers::AddRead(const std::shared_ptr<Call>& call, Read read) {
+void LargeAnswers::AddRead(const std::shared_ptr<Call>& call, Read read,
+                           const std::function<void(const absl::Status&)>& refuse) {
   call->StepAside();
   const std::size_t least = std::min(memory().limit() / kLeastShare + 1, read_bytes_max());
   bool is_first = false;
@@ -22,7 +23,7 @@ void LargeAnswers::AddRead(const std::shared_ptr<Call>& call, Read read) {
     const std::lock_guard lock(mutex_);
     if (count_ >= surroundings_.waiting_max && by_peer_.contains(call->peer())) {
       surroundings_.hits->Note(Limit::kLargeAnswers);
-      return call->Finish(TooManyRequestsError());
+      return refuse ? refuse(TooManyRequestsError()) : call->Finish(TooManyRequestsError());
     }
     QueueOf(*call).push_back({call, std::move(read), least});
     ++count_;
@@ -85,7 +86,7 @@ std::size_t LargeAnswers::Allowance::Of(const Client& client) const {
 
 LargeAnswers::Allowance LargeAnswers::Allow() {
   auto heavy_hosts = memory().TakeHeavyHosts();
-  const std::size_t used = memory().used();
+  const std::size_t used = memory().used() + memory().watch_build_bytes;
   const std::size_t limit = memory().limit();
   base_bytes_ = std::min(base_bytes_, used);
   if (used < limit) return {false, read_bytes_max(), 0, {}};
@@ -95,7 +96,7 @@ LargeAnswers::Allowance LargeAnswers::Allow() {
   const std::size_t usual =
       std::min(half_of_rest(limit / 4, used - std::max(base_bytes_, limit)), read_bytes_max());
   if (!heavy_hosts) return {true, usual, 0, {}};
-  // Without a cgroup, a read has no bound of its own.
+  // On a large machine, the budget of a read is far more than is kept free for it.
   const std::size_t room = read_bytes_max() < kMessageBytesMax ? read_bytes_max() : limit;
   return {true, usual, std::min(half_of_rest(room, used - limit), read_bytes_max()),
           *std::move(heavy_hosts)};
@@ -121,7 +122,10 @@ void LargeAnswers::Go() {
   if (!next) {
     return surroundings_.after(kLookAgainAfter, [self = shared_from_this()] { self->GoOn(); });
   }
-  if (!next->read(allowance)) {
+  memory().is_reading = !allowed.is_restricted;
+  const bool is_answered = next->read(allowance);
+  memory().is_reading = false;
+  if (!is_answered) {
     next->needs = std::min(2 * allowance, read_bytes_max());
     const std::lock_guard lock(mutex_);
     std::deque<Waiting>& queue = QueueOf(*next->call);

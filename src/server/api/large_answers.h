@@ -48,8 +48,10 @@ class LargeAnswers : public std::enable_shared_from_this<LargeAnswers> {
 
   explicit LargeAnswers(Surroundings surroundings) : surroundings_(std::move(surroundings)) {}
 
-  // `read` is not run if the call has ended.
-  void AddRead(const std::shared_ptr<Call>& call, Read read);
+  // `read` is not run if the call has ended. If too many wait, `refuse` gets the error, or the
+  // call.
+  void AddRead(const std::shared_ptr<Call>& call, Read read,
+               const std::function<void(const absl::Status&)>& refuse = nullptr);
   // The same for long work whose response is of a modest size.
   void Add(const std::shared_ptr<Call>& call, Task make);
 

@@ -11,6 +11,8 @@
 #include <variant>
 #include <vector>
 
+#include "src/base/status_macros.h"
+#include "src/server/api/bounded_read.h"
 #include "src/server/api/scarce_leases.h"
 #include "src/server/rpc/errors.h"
 #include "src/server/rpc/headers.h"
@@ -36,6 +38,21 @@ struct KeysOfLeases {
   needs->read_leases = keys.leases;
 }
 
+absl::Status AddKeys(const storage::ReadView& view, storage::RangeBounds left,
+                     pb::LeaseTimeToLiveResponse* response) {
+  for (std::optional<std::string> from = ""; from;) {
+    STELE_TRY_ASSIGN(storage::KeyPage page, view.LeaseKeyPage(response->id(), *from));
+    for (std::string& key : page.keys) {
+      if (!left.Take(storage::RangeBounds::kKeyBytes / 2 + 2 * key.size())) {
+        return storage::BeyondBoundsError();
+      }
+      response->add_keys(std::move(key));
+    }
+    from = std::move(page.next);
+  }
+  return absl::OkStatus();
+}
+
 struct LeaseApi {
   LeaseLimits limits;
   const NodeFacts* facts;
@@ -47,6 +64,7 @@ struct LeaseApi {
   std::shared_ptr<const Quota> quota;
   std::shared_ptr<LimitHits> hits;
   std::function<void(absl::Duration, std::function<void()>)> after;
+  std::shared_ptr<LargeAnswers> large_answers;
   std::shared_ptr<ScarceLeases> scarce =
       std::make_shared<ScarceLeases>(limits.scarce_from, limits.leases_max);
 
@@ -55,7 +73,7 @@ struct LeaseApi {
   void TimeToLive(CallPtr call, std::unique_ptr<pb::LeaseTimeToLiveRequest> request) const;
   void Leases(CallPtr call, std::unique_ptr<pb::LeaseLeasesRequest> request) const;
   void Describe(std::int64_t id, const LeaseAnswer& answer, bool with_keys,
-                const Reader::View& view, Call* call) const;
+                const Reader::View& view, const CallPtr& call) const;
 };
 
 void LeaseApi::Grant(CallPtr call, std::unique_ptr<pb::LeaseGrantRequest> request) const {
@@ -96,30 +114,33 @@ void LeaseApi::TimeToLive(CallPtr call, std::unique_ptr<pb::LeaseTimeToLiveReque
       [this, call = std::move(call), id, wants_keys](const absl::StatusOr<LeaseAnswer>& answer) {
         if (!answer.ok()) return call->Finish(answer.status());
         if (!wants_keys || !answer->found) {
-          return Describe(id, *answer, false, reader->Serializable(), call.get());
+          return Describe(id, *answer, false, reader->Serializable(), call);
         }
         // This member may have applied less than the leader that answered, and than another
         // through which the client put its last key.
         reader->Linearizable([this, call, id, answer = *answer](const auto& view) {
           if (!view.ok()) return call->Finish(view.status());
-          Describe(id, answer, true, *view, call.get());
+          Describe(id, answer, true, *view, call);
         });
       });
 }
 
 void LeaseApi::Describe(std::int64_t id, const LeaseAnswer& answer, bool with_keys,
-                        const Reader::View& view, Call* call) const {
+                        const Reader::View& view, const CallPtr& call) const {
   pb::LeaseTimeToLiveResponse response;
   response.mutable_header()->set_revision(view->current_revision());
   response.set_id(id);
   response.set_ttl(answer.found ? answer.remaining_seconds : -1);
   response.set_grantedttl(answer.granted_seconds);
-  if (with_keys) {
-    const absl::Status refused = MayRead(guard, *call, *view, KeysOfLeases{{id}});
-    if (!refused.ok()) return call->Finish(refused);
-    for (std::string& key : view->LeaseKeys(id)) response.add_keys(std::move(key));
-  }
-  ReplyWithHeader(*facts, call, &response);
+  if (!with_keys) return ReplyWithHeader(*facts, call.get(), &response);
+  const absl::Status refused = MayRead(guard, *call, *view, KeysOfLeases{{id}});
+  if (!refused.ok()) return call->Finish(refused);
+  ReadWithinBudget(large_answers.get(), call,
+                   [this, response, view, call](const storage::RangeBounds& bounds) {
+                     pb::LeaseTimeToLiveResponse whole = response;
+                     STELE_TRY(AddKeys(*view, bounds, &whole));
+                     return SendResponse(*facts, &whole, bounds, large_answers.get(), call.get());
+                   });
 }
 
 void LeaseApi::Leases(CallPtr call, std::unique_ptr<pb::LeaseLeasesRequest>) const {
@@ -313,7 +334,7 @@ void AddLeaseMethods(const LeaseLimits& limits, const ClientPorts& ports,
   const NodeFacts* const facts = ports.facts;
   const auto api = std::make_shared<const LeaseApi>(
       LeaseApi{limits, facts, ports.proposer, ports.reader, ports.guard, ports.lease_clock,
-               ports.random, std::move(quota), ports.hits, ports.after});
+               ports.random, std::move(quota), ports.hits, ports.after, ports.large_answers});
   const auto row = [&](auto request, const char* path, auto method) {
     using Request = decltype(request);
     rows->AddUnary<Request>(path, facts,

@@ -9,6 +9,7 @@
 #include "src/server/rpc/queue_keys.h"
 #include "src/server/runtime/mutation.h"
 #include "src/storage/state_machine/command_cost.h"
+#include "src/storage/state_machine/response_reads.h"
 
 namespace stele::server {
 namespace {
@@ -69,9 +70,10 @@ void QueueEntry::Enter(std::int64_t lease) {
   key_ = QueueKey(prefix_, lease);
   stelepb::Command command = Enqueue(prefix_, key_, wish_.value, lease);
   if (!ports_.quota->HasRoomFor(storage::CostOf(command))) return ports_.quota->Refuse(call_);
-  ports_.client.proposer->ProposeFor(
-      call_, &command,
-      [self = shared()](const storage::CommandResult& result) { self->OnEntered(result); });
+  ports_.client.proposer->ProposeFor(call_, &command,
+                                     [self = shared()](storage::CommandResult result) {
+                                       self->OnEntered(storage::Completed(std::move(result)));
+                                     });
 }
 
 void QueueEntry::OnEntered(const storage::CommandResult& result) {
@@ -93,7 +95,8 @@ void QueueEntry::TakeOver(bool renews_value) {
   stelepb::Command command =
       Rewrite(prefix_, key_, create_revision_, renews_value ? &wish_.value : nullptr, lease_);
   ports_.client.proposer->ProposeFor(
-      call_, &command, [self = shared()](const storage::CommandResult& result) {
+      call_, &command, [self = shared()](storage::CommandResult applied) {
+        const storage::CommandResult result = storage::Completed(std::move(applied));
         if (!result.status.ok()) return self->Leave(result.status);
         if (std::get<pb::TxnResponse>(result.response).succeeded()) {
           return self->OnWritten(result, /*is_new=*/false);

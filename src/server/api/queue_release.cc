@@ -5,6 +5,7 @@
 
 #include "src/server/rpc/queue_keys.h"
 #include "src/server/runtime/mutation.h"
+#include "src/storage/state_machine/response_reads.h"
 
 namespace stele::server {
 namespace {
@@ -23,7 +24,8 @@ void ProposeRelease(QueueRelease release, stelepb::Command command) {
   Proposer* const proposer = release.proposer;
   proposer->ProposeFor(
       call, &command,
-      [is_unlock_txn, release = std::move(release)](const storage::CommandResult& result) {
+      [is_unlock_txn, release = std::move(release)](storage::CommandResult applied) {
+        const storage::CommandResult result = storage::Completed(std::move(applied));
         // A user who may write the key but not read it can unlock too, and cannot lock.
         if (is_unlock_txn && absl::IsPermissionDenied(result.status)) {
           return ProposeRelease(release, DeleteKey(release.key));

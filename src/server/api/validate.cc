@@ -13,8 +13,6 @@ namespace {
 using etcdserverpb::RequestOp;
 using Operations = google::protobuf::RepeatedPtrField<RequestOp>;
 
-constexpr int kFewKeys = 16;
-
 absl::Status ValidateShape(const etcdserverpb::TxnRequest& request, int ops_max);
 
 absl::Status ValidateOperation(const RequestOp& operation, int ops_max) {
@@ -160,11 +158,13 @@ TxnNature NatureOf(const etcdserverpb::TxnRequest& request) {
   TxnNature nature;
   bool any_operation = false;
   for (const Operations* branch : {&request.success(), &request.failure()}) {
-    if (branch->size() > kFewKeys) nature.may_be_large = true;
     for (const RequestOp& operation : *branch) {
       any_operation = true;
-      if (!operation.request_range().range_end().empty()) nature.may_be_large = true;
-      if (!operation.has_request_range()) {
+      if (operation.has_request_txn()) {
+        // etcd puts it into the log, so it is linearizable whatever its ranges say.
+        nature.read_only = nature.read_only && NatureOf(operation.request_txn()).read_only;
+        nature.serializable = false;
+      } else if (!operation.has_request_range()) {
         nature.read_only = false;
       } else if (!operation.request_range().serializable()) {
         nature.serializable = false;

@@ -21,8 +21,6 @@ absl::Status ValidateCommit(const etcdserverpb::TxnRequest& request);
 struct TxnNature {
   bool read_only = true;
   bool serializable = true;
-  // It reads ranges, or many keys.
-  bool may_be_large = false;
 };
 TxnNature NatureOf(const etcdserverpb::TxnRequest& request);
 

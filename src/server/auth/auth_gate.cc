@@ -33,8 +33,9 @@ bool OnlyLooks(const google::protobuf::Message& request) {
 }
 
 storage::KeysOfLease KeysIn(const storage::ReadView& view) {
-  return
-      [&view](std::int64_t lease, std::string_view from) { return view.LeaseKeyPage(lease, from); };
+  return [&view](std::int64_t lease, std::string_view from) {
+    return view.LeaseKeyPage(lease, from, storage::kCheckedKeyBytes);
+  };
 }
 
 // Requests for keys get the error that sends clients to another member.

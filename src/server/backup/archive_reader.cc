@@ -17,7 +17,6 @@
 namespace stele::server {
 namespace {
 
-constexpr std::size_t kPastRangeBytesMax = std::size_t{256} << 20U;
 constexpr absl::Duration kCheckTime = absl::Seconds(20);
 
 // The revision of the oldest checkpoint of the archive and its ancestors, or 0 without one.
@@ -198,20 +197,14 @@ absl::Status ArchiveReader::RevisionAt(const storage::ReadView& live,
 
 absl::Status ArchiveReader::Range(const storage::ReadView& live,
                                   const etcdserverpb::RangeRequest& request,
+                                  storage::RangeBounds bounds,
                                   etcdserverpb::RangeResponse* response) {
   Reader::View past;
   if (request.revision() > 0 && request.revision() < live.compact_revision() &&
       OldestArchived(live) > 0) {
     STELE_TRY_ASSIGN(past, Find({{archive::Point::Kind::kRevision, request.revision()}}));
   }
-  std::string bytes;
-  absl::Status status = (past == nullptr ? live : *past)
-                            .EncodeRange(request, {.bytes_max = kPastRangeBytesMax}, &bytes);
-  if (absl::IsCancelled(status)) {
-    return absl::InvalidArgumentError("stele: the range is larger than 256 MiB; set a limit");
-  }
-  if (status.ok() && !response->ParseFromString(bytes)) return absl::InternalError("a bad range");
-  return status;
+  return (past == nullptr ? live : *past).RangeWithin(request, {}, &bounds, response);
 }
 
 absl::StatusOr<stelepb::CheckBackupResponse> ArchiveReader::Check(

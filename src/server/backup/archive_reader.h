@@ -19,7 +19,7 @@ class ArchiveReader final : public ArchivePort {
   absl::Status RevisionAt(const storage::ReadView& live, const stelepb::RevisionAtRequest& request,
                           stelepb::RevisionAtResponse* response) override;
   absl::Status Range(const storage::ReadView& live, const etcdserverpb::RangeRequest& request,
-                     etcdserverpb::RangeResponse* response) override;
+                     storage::RangeBounds bounds, etcdserverpb::RangeResponse* response) override;
   absl::StatusOr<stelepb::CheckBackupResponse> Check(
       const stelepb::CheckBackupRequest& request) override;
 

@@ -3,6 +3,8 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <fstream>
+#include <string>
 
 #include "src/server/rpc/call.h"
 
@@ -25,9 +27,14 @@ constexpr std::uint64_t kMemtableMaxMiB = 64;
 
 }  // namespace
 
+// A system container shows its limit in this file, but not in sysinfo().
 std::uint64_t MachineMemory() {
+  std::string name;
+  std::uint64_t kibibytes = 0;
+  std::ifstream("/proc/meminfo") >> name >> kibibytes;
   const std::int64_t pages = ::sysconf(_SC_PHYS_PAGES);
-  return pages < 0 ? 0 : static_cast<std::uint64_t>(pages * ::sysconf(_SC_PAGESIZE));
+  const auto bytes = pages < 0 ? 0 : static_cast<std::uint64_t>(pages * ::sysconf(_SC_PAGESIZE));
+  return name == "MemTotal:" ? std::min(bytes, kibibytes << 10U) : bytes;
 }
 
 std::size_t MemoryBudget::cache_bytes() const {
@@ -35,9 +42,16 @@ std::size_t MemoryBudget::cache_bytes() const {
          state_machine.value_cache_bytes + state_machine.repeated_lists.bytes_max;
 }
 
+// RocksDB holds about ten copies of those keys, and deleting them triples their number for a time.
+// The files of a few flushes are not counted yet, so one key has a limit too.
+std::size_t MemoryBudget::KeyBytesMax(std::uint64_t boundary_key_bytes) const {
+  return boundary_key_bytes < queue_bytes / 4 ? queue_bytes / 128 : 0;
+}
+
 MemoryBudget PlanMemory(std::uint64_t cache_bytes, std::uint64_t large_response_bytes,
                         std::optional<std::uint64_t> limit, std::uint64_t machine_bytes) {
-  const std::uint64_t available = limit.value_or(kNoLimit);
+  const std::uint64_t available =
+      std::min(limit.value_or(kNoLimit), machine_bytes == 0 ? kNoLimit : machine_bytes);
   // A cgroup's memory is meant for this process, but the machine's is shared with other programs.
   const std::uint64_t share =
       std::clamp(machine_bytes / 32, kTotalMiB * kMiB, kDefaultTotalMaxMiB * kMiB);
@@ -54,11 +68,15 @@ MemoryBudget PlanMemory(std::uint64_t cache_bytes, std::uint64_t large_response_
       std::min(budget.state_machine.spill_bytes, budget.memtable_bytes);
   budget.block_cache_bytes = cache_bytes - budget.cache_bytes();  // the rest
   budget.state_machine.written_value_bytes = budget.block_cache_bytes / 2;
+  // Three eighths, less what the log takes of a small member.
+  const std::uint64_t largest = std::max(available / 8 * 3, available / 8 + 32 * kMiB) - 32 * kMiB;
   budget.large_response_bytes = large_response_bytes != 0
                                     ? large_response_bytes
-                                    : std::min<std::uint64_t>(available / 8 * 3, kMessageBytesMax);
+                                    : std::min<std::uint64_t>(largest, kMessageBytesMax);
+  // A response is held up to three times while it is built.
   budget.read_bytes =
-      std::min<std::uint64_t>(std::max(available / 8 * 3, large_response_bytes), kMessageBytesMax);
+      std::min<std::uint64_t>(std::max(largest, large_response_bytes), 3 * kMessageBytesMax);
+  budget.queue_bytes = available / 32;
   budget.fast_stream_bytes = std::min(cache_bytes / 16, 64 * kMiB);
   return budget;
 }

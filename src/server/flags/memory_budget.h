@@ -19,11 +19,15 @@ struct MemoryBudget {
   std::size_t memtable_bytes = 0;
   storage::StateMachineOptions state_machine;
   std::size_t large_response_bytes = 0;
-  std::size_t read_bytes = 0;         // for one read
+  std::size_t read_bytes = 0;  // for one read
+  // A 32nd of the memory. The bounds of the log and of waiting events are at most a few of these.
+  std::uint64_t queue_bytes = 0;
   std::size_t fast_stream_bytes = 0;  // of live events that a fast watch stream may queue
 
   // Of all caches and the memtables.
   std::size_t cache_bytes() const;
+  // The longest key that a client may put, given Engine::BoundaryKeyBytes.
+  std::size_t KeyBytesMax(std::uint64_t boundary_key_bytes) const;
 };
 
 // `cache_bytes` and `large_response_bytes` are the flags; 0 derives the value from the cgroup's

@@ -51,9 +51,8 @@ FlagGroup ClientLimitFlags() {
                 "Maximum keys that the range deletes of one request may cover. A larger delete is "
                 "rejected before it is proposed. 0: no limit."),
           Works("stele-large-response-bytes", FlagKind::kUint, "0", &Options::large_response_bytes,
-                "Memory for the responses to a large delete: its events for watches without "
-                "fragments, or its previous key-values. 0: 3/8 of the cgroup's memory limit, at "
-                "most 2 GiB."),
+                "Memory for a watch response without fragments, and for one read if that is more "
+                "than its default. 0: 3/8 of the member's memory less 32 MiB, at most 2 GiB."),
           Works("stele-failed-login-rate", FlagKind::kUint, "10", &Options::failed_login_rate,
                 "Maximum failed logins per second for one user from one address. Further logins "
                 "wait for their turn, or are refused if this flag is given. 0: no limit."),

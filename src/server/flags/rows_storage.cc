@@ -34,7 +34,7 @@ FlagGroup StorageFlags() {
           Works("stele-cache-bytes", FlagKind::kUint, "0", &Options::cache_bytes,
                 "Memory for the store's caches and memtables, at least 16 MiB. 0: a 32nd of the "
                 "machine's memory, between 216 MiB and 2 GiB, and at most a quarter of the "
-                "cgroup's limit."),
+                "member's memory."),
           Works("backup-bandwidth", FlagKind::kUint, "268435456", &Options::backup_bandwidth,
                 "Bytes per second at which a backup is sent to a client. 0: no limit."),
           Works("snapshot-format", FlagKind::kText, "stele", &Options::snapshot_format,

@@ -144,8 +144,7 @@ void ClientServices::MakeMethods(const Dependencies& deps) {
   AddClientMethods(
       ports,
       {.kv = {static_cast<int>(options.max_txn_ops),
-              {options.max_delete_keys == 0 ? UINT64_MAX : options.max_delete_keys,
-               deps.common->memory_budget.large_response_bytes}},
+              options.max_delete_keys == 0 ? DeleteLimit::kNone : options.max_delete_keys},
        .lease = {ttl_min, deps.leader_bound_streams, limits.leases,
                  [keeper = &deps.replica->lease_keeper()] { return keeper->lease_count(); },
                  limits.scarce_leases},

@@ -118,7 +118,7 @@ Replica::Outputs ClusterMember::ReplicaOutputs() {
     Tell(&Feature::store_replaced);
     Tell(&Feature::settings_changed);
   };
-  outputs.compacted = [this] { maintenance_->ReclaimIfDue(); };
+  outputs.compacted = [this] { maintenance_->OnCompacted(); };
   outputs.store_failed = [this](const absl::Status& status) { repair_->OnStoreFailure(status); };
   outputs.log_failed = [this](const absl::Status& status) { lifecycle_.FailStop(status); };
   outputs.may_lead = [this](raft::NodeId member) { return replacer_->MayLead(member); };

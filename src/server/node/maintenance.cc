@@ -140,6 +140,15 @@ bool Maintenance::HasMuchGarbage() const {
                                     storage_.disk_space()->available());
 }
 
+void Maintenance::OnCompacted() {
+  ReclaimIfDue();
+  if (is_purge_posted_.exchange(true)) return;
+  threads_.reclaim().Post([this] {
+    is_purge_posted_ = false;
+    storage_.store()->PurgeHistory(lifecycle_.stopping());
+  });
+}
+
 void Maintenance::ReclaimIfDue() {
   if (storage_.disk_space()->level() == DiskSpace::Level::kEnough && !HasMuchGarbage()) return;
   if (reclaim_wishes_++ > 0) return;  // the running attempt looks again when it ends

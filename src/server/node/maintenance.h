@@ -50,6 +50,7 @@ class Maintenance {
   // Any thread.
   void OnDiskLevel(DiskSpace::Level level);
   void HandOverIfShort();
+  void OnCompacted();
   void ReclaimIfDue();
   absl::Status Defragment();
   void MakeBackup(BackupDone done);
@@ -82,6 +83,7 @@ class Maintenance {
   std::atomic<std::uint64_t> backups_{0};            // begun in this life
   std::atomic<std::uint64_t> reclaim_wishes_{0};
   std::atomic<std::uint64_t> room_attempts_{0};
+  std::atomic<bool> is_purge_posted_ = false;
   std::atomic<std::int64_t> handed_over_at_ns_{std::numeric_limits<std::int64_t>::min() / 2};
 };
 

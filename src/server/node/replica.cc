@@ -25,6 +25,10 @@ absl::Duration TickInterval(const Options& options) {
   return absl::Milliseconds(options.heartbeat_interval_ms) / kTicksPerHeartbeat;
 }
 
+void FitToMemory(const Common& common, std::uint64_t queues, std::uint64_t* bytes) {
+  *bytes = std::min(*bytes, queues * common.memory_budget.queue_bytes);
+}
+
 }  // namespace
 
 Replica::Replica(const Common* common, MemberStorage* storage)
@@ -44,7 +48,11 @@ Replica::Replica(const Common* common, MemberStorage* storage)
               },
           .no_space_error = [this] { return storage_.disk_space()->Refusal(); },
           .slow_after = SlowAfter(options_),
-          .wal_time = [this] { return raft_loop_->meters().wal_job.Latest(common_.clock.Now()); }},
+          .wal_time = [this] { return raft_loop_->meters().wal_job.Latest(common_.clock.Now()); },
+          .key_bytes_max =
+              [this] {
+                return common_.memory_budget.KeyBytesMax(storage_.store()->BoundaryKeyBytes());
+              }},
       &common_.clock, common_.host.RandomBits());
   reads_ = std::make_unique<Reads>(Reads::Options{.request_timeout = RequestTimeout(options_),
                                                   .slow_after = SlowAfter(options_)},
@@ -89,6 +97,10 @@ void Replica::MakeRaftLoop(Transport* transport) {
   options.apply_is_blocked = [this] { return apply_blocked_seconds_ > 0; };
   options.may_lead = outputs_.may_lead;
   options.retention.catch_up_entries = options_.snapshot_catchup_entries;
+  FitToMemory(common_, 2, &options.retention.catch_up_bytes);
+  FitToMemory(common_, 8, &options.retention.snapshot_hold_bytes);
+  FitToMemory(common_, 8, &options.retention.snapshot_hold_bytes_last);
+  FitToMemory(common_, 3, &options.unapplied_bytes_max);
   // What may be under way when the next segment cannot be had: a pass of appends, and many votes.
   options.wal.room_min =
       std::min(std::uint64_t{16} << 20U, storage_.LogOptions().segment_bytes / 2);
@@ -138,6 +150,8 @@ ApplyStage::Options Replica::StageOptions() const {
   options.apply.unflushed_max = 5 * options_.snapshot_count;
   options.apply.slow_batch = options_.warning_apply_duration;
   options.apply.compaction_slowdown = [this] { return storage_.compaction_slowdown(); };
+  FitToMemory(common_, 1, &options.apply.release_bytes);
+  FitToMemory(common_, 2, &options.watch.inbox_bytes_max);
   options.watch.slows_writers = true;
   options.watch.fast_stream_bytes_max = common_.memory_budget.fast_stream_bytes;
   options.watch.ids = {identity().cluster_id, identity().self.value};

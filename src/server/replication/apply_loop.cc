@@ -16,6 +16,7 @@
 #include "src/server/front/loop_mailbox.h"
 #include "src/server/replication/entry_effects.h"
 #include "src/server/runtime/brief_passes.h"
+#include "src/storage/state_machine/response_reads.h"
 
 namespace stele::server {
 namespace {
@@ -206,6 +207,7 @@ bool ApplyLoop::ApplyBatch() {
   pending_.erase(pending_.begin(), pending_.begin() + static_cast<std::ptrdiff_t>(applied));
   applied_index_.store(output.applied_index.value, std::memory_order_relaxed);
   for (const storage::CommandResult& result : output.results) {
+    if (result.reads != nullptr) result.reads->store = store_->View();
     if (std::holds_alternative<etcdserverpb::CompactionResponse>(result.response)) {
       BeginCompaction();
     }

@@ -62,9 +62,9 @@ void Regrants::Read(const raft::RaftLog& log) {
   }
 }
 
-bool AppliesUnsynced(const raft::Entry& entry) {
+static bool AppliesUnsynced(const raft::Entry& entry, std::uint64_t operation) {
   using stelepb::Command;
-  switch (OperationOf(entry)) {
+  switch (operation) {
     case Command::kPut:
     case Command::kDeleteRange:
     case Command::kTxn:
@@ -84,10 +84,18 @@ bool AppliesUnsynced(const raft::Entry& entry) {
   }
 }
 
+bool AppliesUnsynced(const raft::Entry& entry) {
+  return AppliesUnsynced(entry, OperationOf(entry));
+}
+
 std::size_t BatchLength(std::span<const raft::Entry> entries) {
-  if (entries.empty() || Planted(Mutation::kEarlyBootRecord)) return entries.size();
-  const auto last = std::find_if_not(entries.begin(), entries.end() - 1, AppliesUnsynced);
-  return static_cast<std::size_t>(last - entries.begin()) + 1;
+  if (entries.size() <= 1 || Planted(Mutation::kEarlyBootRecord)) return entries.size();
+  for (std::size_t i = 0; i < entries.size(); ++i) {
+    const std::uint64_t operation = OperationOf(entries[i]);
+    if (i > 0 && operation == stelepb::Command::kCompact) return i;
+    if (!AppliesUnsynced(entries[i], operation)) return i + 1;
+  }
+  return entries.size();
 }
 
 }  // namespace stele::server

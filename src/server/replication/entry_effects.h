@@ -19,7 +19,8 @@ inline constexpr char kLeaseCheckpointSetting[] = "lease/checkpoint";
 bool AppliesUnsynced(const raft::Entry& entry);
 
 // How many of `entries` may share a batch. One that has waited for the sync ends its batch, so
-// that the state which it leaves in other files includes no later, unsynced entry.
+// that the state which it leaves in other files includes no later, unsynced entry. A compaction
+// begins a batch, so that watchers can keep a view with all revisions before it.
 std::size_t BatchLength(std::span<const raft::Entry> entries);
 
 // The leases that the committed entries after `applied` revoke; nothing if the log lacks some.

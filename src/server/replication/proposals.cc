@@ -21,6 +21,19 @@ bool NeedsSpace(const stelepb::Command& command) {
   return follow.has_revision() || follow.has_stage() || follow.has_drain();
 }
 
+constexpr std::size_t kShortKeyBytes = 1024;
+
+absl::Status CheckKeys(const stelepb::Command& command,
+                       const std::function<std::size_t()>& key_bytes_max) {
+  const std::size_t longest = storage::LongestKeyPut(command);
+  if (longest <= kShortKeyBytes) return absl::OkStatus();
+  const std::size_t most = std::max(kShortKeyBytes, key_bytes_max());
+  if (longest <= most) return absl::OkStatus();
+  return absl::ResourceExhaustedError(
+      absl::StrCat("stele: a key has ", longest, " bytes, and this member has memory for keys of ",
+                   most, " now; use shorter keys, or give the members more memory"));
+}
+
 storage::CommandResult Failure(std::uint64_t request_id, const absl::Status& status) {
   storage::CommandResult result;
   result.request_id = request_id;
@@ -80,6 +93,7 @@ void Proposals::Register(stelepb::Command* command, Done done, Submit* submit,
     bytes = command->SerializeAsString();
     size = bytes.size();
     if (size > options_.command_bytes_max + terms.extra_bytes) refusal = RequestTooLargeError();
+    if (size > kShortKeyBytes) refusal.Update(CheckKeys(*command, options_.key_bytes_max));
   }
   if (refusal.ok()) {
     const std::lock_guard lock(mutex_);

@@ -46,6 +46,8 @@ class Proposals final : public Proposer {
     absl::Duration slow_after = absl::InfiniteDuration();
     // How long this member's latest WAL write took, for that warning. May be empty. Any thread.
     std::function<absl::Duration()> wal_time = {};
+    // For puts of keys longer than 1 KiB; the others are always taken. Any thread.
+    std::function<std::size_t()> key_bytes_max = [] { return SIZE_MAX; };
   };
   // Takes an encoded command to the RaftLoop.
   using Submit = absl::AnyInvocable<void(std::uint64_t request_id, raft::Payload data)>;

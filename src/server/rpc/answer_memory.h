@@ -68,6 +68,11 @@ class AnswerMemory : public std::enable_shared_from_this<AnswerMemory> {
     return std::exchange(heavy_hosts_, std::nullopt);
   }
 
+  // A read and a watch response are each built within the member's largest budget, so one waits
+  // while the other is large.
+  std::atomic<bool> is_reading = false;  // without a restriction
+  std::atomic<std::size_t> watch_build_bytes = 0;
+
   // What Hold has counted.
   std::size_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
   // The loops count most of those bytes too, so the two are not added.

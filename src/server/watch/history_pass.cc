@@ -7,10 +7,17 @@
 
 namespace stele::server {
 
-std::string HistoryPass::NameOf(const Watcher& watcher) {
+const storage::ReadView& HistoryPass::ViewFor(std::int64_t revision, const KeptViews* kept) const {
+  const bool wants_older = kept != nullptr && revision <= view_->compact_revision();
+  const storage::ReadView* const older = wants_older ? kept->With(revision) : nullptr;
+  return older != nullptr ? *older : *view_;
+}
+
+std::string HistoryPass::NameOf(const Watcher& watcher) const {
   // The length makes the concatenation unambiguous.
-  return absl::StrCat(watcher.next_revision, watcher.prev_kv ? "+" : "-", watcher.range.key.size(),
-                      ":", watcher.range.key, watcher.range.range_end);
+  return absl::StrCat(&ViewFor(watcher) == view_.get() ? "" : "kept ", watcher.next_revision,
+                      watcher.prev_kv ? "+" : "-", watcher.range.key.size(), ":", watcher.range.key,
+                      watcher.range.range_end);
 }
 
 const HistorySlice& HistoryPass::Read(const Watcher& watcher) {
@@ -23,13 +30,14 @@ const HistorySlice& HistoryPass::Read(const Watcher& watcher) {
 HistorySlice HistoryPass::ReadFromStore(const Watcher& watcher) {
   HistorySlice slice;
   slice.next = watcher.next_revision;
+  const storage::ReadView& view = ViewFor(watcher);
   // A view from before the cursor has nothing to say, not even that something is compacted.
-  if (view_->current_revision() < watcher.next_revision) return slice;
+  if (view.current_revision() < watcher.next_revision) return slice;
 
   std::vector<storage::EventBatch> batches;
-  slice.status = view_->ReadEvents(watcher.range.key, watcher.range.range_end,
-                                   watcher.next_revision, watcher.prev_kv, limits_.slice_bytes,
-                                   limits_.slice_revisions, &batches, &slice.next);
+  slice.status = view.ReadEvents(watcher.range.key, watcher.range.range_end, watcher.next_revision,
+                                 watcher.prev_kv, limits_.slice_bytes, limits_.slice_revisions,
+                                 &batches, &slice.next);
   if (!slice.status.ok()) return slice;
   STELE_CHECK(slice.next > watcher.next_revision);
 

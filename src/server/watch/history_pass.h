@@ -55,16 +55,20 @@ class HistoryPass {
   // Whether that slice was read already, for another watcher.
   bool HasRead(const Watcher& watcher) const { return slices_.contains(NameOf(watcher)); }
 
-  const storage::ReadView& view() const { return *view_; }
-  // For reads of view() that are not slices.
+  // The view from which to read `revision`: the pass's, unless that has compacted the revision or
+  // the one before it and `kept` has an older one. `kept` may be null.
+  const storage::ReadView& ViewFor(std::int64_t revision, const KeptViews* kept) const;
+  const storage::ReadView& ViewFor(const Watcher& watcher) const {
+    return ViewFor(watcher.next_revision, watcher.kept_views.get());
+  }
+  // For reads of these views that are not slices.
   void AddBytesRead(std::size_t bytes) { bytes_read_ += bytes; }
 
-  std::int64_t compact_revision() const { return view_->compact_revision(); }
   // What was read from the store so far; shared slices count once.
   std::size_t bytes_read() const { return bytes_read_; }
 
  private:
-  static std::string NameOf(const Watcher& watcher);
+  std::string NameOf(const Watcher& watcher) const;
   HistorySlice ReadFromStore(const Watcher& watcher);
 
   const std::shared_ptr<const storage::ReadView> view_;

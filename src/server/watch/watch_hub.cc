@@ -152,8 +152,13 @@ bool WatchHub::RunOnce() {
   if (next_input_ == inputs_.size() && !table_.HasStreams()) inbox_->NobodyListens();
   const bool told_progress = TellProgress();
   const bool caught_up = CatchUp();
+  if (options_.memory != nullptr) {
+    options_.memory->watch_build_bytes = whole_revision_ == nullptr ? 0 : whole_revision_->bytes();
+  }
   EndDoneStreams();
-  MeasurePressure(surroundings_.now());
+  const absl::Time now = surroundings_.now();
+  if (const std::shared_ptr<KeptViews> kept = kept_views_.lock()) kept->Expire(now);
+  MeasurePressure(now);
   return had_inputs || told_progress || caught_up;
 }
 
@@ -171,6 +176,9 @@ absl::Duration WatchHub::IdleTime() {
   absl::Duration idle = absl::InfiniteDuration();
   if (!progress_due_.empty()) {
     idle = std::max(absl::ZeroDuration(), progress_due_.begin()->first - surroundings_.now());
+  }
+  if (const std::shared_ptr<KeptViews> kept = kept_views_.lock()) {
+    idle = std::clamp(kept->next_expiry() - surroundings_.now(), absl::ZeroDuration(), idle);
   }
   if (counters_.write_delay_ms > 0) idle = std::min(idle, kPressureInterval);
   return view_was_stale_ || memory_was_short_ ? std::min(idle, kStaleViewDelay) : idle;

@@ -53,6 +53,9 @@ struct WatchOptions {
   std::size_t control_bytes_max = std::size_t{1} << 20U;
   // Events waiting in the inbox beyond this are dropped and read from history instead.
   std::size_t inbox_bytes_max = std::size_t{64} << 20U;
+  // The previous values that are read for one publication. Beyond this, the watchers that want them
+  // go on from history.
+  std::size_t previous_bytes_max = std::size_t{8} << 20U;
   // Revisions are put together into one response until it is about this large.
   std::size_t response_bytes = std::size_t{1} << 20U;
   // A response to a watch that allows fragments is split above this: the largest request plus
@@ -61,7 +64,7 @@ struct WatchOptions {
   // The memory of responses that hold a whole large revision, because their watches do not allow
   // fragments. A watch whose response alone is larger is canceled.
   std::size_t large_response_bytes = kMessageBytesMax;
-  // So is one that has waited this long for other clients to read theirs.
+  // So is one that has waited this long for other clients to read theirs. KeptViews last as long.
   absl::Duration large_response_timeout = absl::Minutes(1);
 
   // One slice of history for one watcher, and one pass for many.
@@ -152,6 +155,8 @@ class WatchHub : public Pump {
   void CheckInvariants() const { table_.CheckInvariants(); }
 
  private:
+  using View = std::shared_ptr<const storage::ReadView>;
+
   void Handle(Publication& publication);
   void Handle(UnheardRevisions& unheard);
   void Handle(StoreReset& reset);
@@ -181,9 +186,10 @@ class WatchHub : public Pump {
   // `sent_before` is the count of sent events when the pass began.
   void ObserveEventPass(absl::Time began, std::int64_t sent_before);
   void FinishLiveEvents(std::int64_t revision);
-  void OfferEvent(std::int64_t revision, EncodedEvent* event);
+  void OfferEvent(std::int64_t revision, EncodedEvent* event, const View& view);
   void AddPending(Watcher* watcher, std::int64_t revision, const Call::Bytes& wire);
-  void FallBack(Watcher* watcher);
+  void FallBack(Watcher* watcher, const View& view);
+  void KeepViewsFor(Watcher* watcher, const View& view);
   void WritePending(Watcher* watcher, std::int64_t covered_revision);
   bool CatchUp();
   bool FeedHistory(Watcher* watcher, HistoryPass* pass);
@@ -192,7 +198,7 @@ class WatchHub : public Pump {
   void CancelWithReason(Watcher* watcher, const absl::Status& reason);
 
   // Large revisions, in watch_hub_large.cc. The Feed functions return whether anything changed.
-  void DeferToHistory(const storage::EventBatch& batch);
+  void DeferToHistory(const storage::EventBatch& batch, const View& view);
   bool FeedLargeRevision(Watcher* watcher, HistoryPass* pass);
   bool FeedFragments(WatchStream* stream, HistoryPass* pass);
   void EndFragments(WatchStream* stream);
@@ -243,6 +249,7 @@ class WatchHub : public Pump {
   const std::shared_ptr<AnswerMemory> large_memory_;
   std::unique_ptr<LargeRevision> whole_revision_;  // the one response being built, or null
   absl::Time whole_revision_read_at_;
+  std::weak_ptr<KeptViews> kept_views_;
 
   RevisionAges revision_ages_;
   std::vector<WatchStreamId> measured_streams_;

@@ -37,6 +37,9 @@ std::size_t LeadPartCount(const Watcher& watcher) { return watcher.id_field != n
 void WatchHub::Handle(Publication& publication) {
   const std::shared_ptr<const storage::ReadView> view = std::move(publication.view);
   compact_revision_ = std::max(compact_revision_, view->compact_revision());
+  if (const std::shared_ptr<KeptViews> kept = kept_views_.lock()) {
+    kept->Add(view, surroundings_.now() + options_.large_response_timeout);
+  }
   if (publication.batches.empty()) {
     JumpTo(view->current_revision());
     return;
@@ -51,20 +54,21 @@ void WatchHub::Handle(Publication& publication) {
   MeasurePressure(began);
   std::int64_t revision = published_revision_;
   std::int64_t events = 0;
+  storage::RangeBounds previous_left = {.bytes_max = options_.previous_bytes_max};
   for (const storage::EventBatch& batch : publication.batches) {
     ++revision;
     STELE_CHECK(batch.revision == revision);  // no gap: synced watchers rely on it
     if (batch.too_large) {
       FinishLiveEvents(revision - 1);
-      DeferToHistory(batch);
+      DeferToHistory(batch, view);
     }
     events += static_cast<std::int64_t>(batch.events.size());
     for (const storage::Event& event : batch.events) {
       groups_.clear();
       table_.synced().FindCovering(event.kv->key(), &groups_);
       if (groups_.empty()) continue;
-      EncodedEvent encoded(&event, view.get());
-      OfferEvent(batch.revision, &encoded);
+      EncodedEvent encoded(&event, view.get(), &previous_left);
+      OfferEvent(batch.revision, &encoded, view);
     }
   }
   FinishLiveEvents(view->current_revision());
@@ -94,21 +98,29 @@ void WatchHub::FinishLiveEvents(std::int64_t revision) {
 }
 
 // Gives one live event to the synced watchers in groups_.
-void WatchHub::OfferEvent(std::int64_t revision, EncodedEvent* event) {
+void WatchHub::OfferEvent(std::int64_t revision, EncodedEvent* event, const View& view) {
   for (const KeyRangeMap::Group* group : groups_) {
     for (Watcher* watcher : *group) {
       const bool asked_for_later = revision < watcher->next_revision;
       if (asked_for_later && !Planted(Mutation::kFutureWatchSeesAll)) continue;
       if (watcher->lagging || Filters(*watcher, event->IsDelete())) continue;
       const Call::Bytes& wire = event->Wire(watcher->prev_kv);
-      wire != nullptr ? AddPending(watcher, revision, wire) : FallBack(watcher);
+      wire != nullptr ? AddPending(watcher, revision, wire) : FallBack(watcher, view);
     }
   }
 }
 
-// An event's previous value could not be read. The way through history tells the client so, if it
-// still is so.
-void WatchHub::FallBack(Watcher* watcher) {
+void WatchHub::KeepViewsFor(Watcher* watcher, const View& view) {
+  watcher->kept_views = kept_views_.lock();
+  if (watcher->kept_views != nullptr) return;
+  kept_views_ = watcher->kept_views = std::make_shared<KeptViews>();
+  watcher->kept_views->Add(view, surroundings_.now() + options_.large_response_timeout);
+}
+
+// An event's previous value could not be read here. The way through history reads it in slices, or
+// tells the client of the error.
+void WatchHub::FallBack(Watcher* watcher, const View& view) {
+  KeepViewsFor(watcher, view);
   watcher->next_revision = std::max(watcher->next_revision, published_revision_ + 1);
   if (!watcher->pending.empty()) {
     watcher->pending.clear();
@@ -208,7 +220,8 @@ bool WatchHub::CatchUp() {
 bool WatchHub::FeedHistory(Watcher* watcher, HistoryPass* pass) {
   if (!HasQueueRoom(watcher->stream)) return true;  // its stream has left the list
   if (watcher->stream->fragmented != nullptr) return FeedFragments(watcher->stream, pass);
-  const std::int64_t compacted = std::max(compact_revision_, pass->compact_revision());
+  std::int64_t compacted = pass->ViewFor(*watcher).compact_revision();
+  if (watcher->kept_views == nullptr) compacted = std::max(compacted, compact_revision_);
   if (Planted(Mutation::kCompactedWatcherSkips)) {
     watcher->next_revision = std::max(watcher->next_revision, compacted);
   }

@@ -34,7 +34,7 @@ absl::Status TooLargeError(std::int64_t revision) {
 }  // namespace
 
 // Synced watchers that the revision may concern read it from history.
-void WatchHub::DeferToHistory(const storage::EventBatch& batch) {
+void WatchHub::DeferToHistory(const storage::EventBatch& batch, const View& view) {
   published_revision_ = batch.revision;
   for (WatchStream* stream : table_.Streams()) {
     for (const auto& [id, watcher] : stream->watchers) {
@@ -42,6 +42,7 @@ void WatchHub::DeferToHistory(const storage::EventBatch& batch) {
       if (watcher->next_revision > batch.revision) continue;
       if (batch.bounds != nullptr && !Overlaps(watcher->range, *batch.bounds)) continue;
       watcher->next_revision = batch.revision;
+      KeepViewsFor(watcher.get(), view);
       table_.MoveToUnsynced(watcher.get());
     }
   }
@@ -68,13 +69,14 @@ bool WatchHub::FeedLargeRevision(Watcher* watcher, HistoryPass* pass) {
 bool WatchHub::FeedFragments(WatchStream* stream, HistoryPass* pass) {
   Watcher* watcher = stream->fragmented->watcher;
   LargeRevision& events = stream->fragmented->events;
-  if (pass->view().current_revision() < watcher->next_revision) return false;
-  if (watcher->next_revision < pass->compact_revision()) {
-    CancelCompacted(watcher, pass->compact_revision());
+  const storage::ReadView& view = pass->ViewFor(*watcher);
+  if (view.current_revision() < watcher->next_revision) return false;
+  if (watcher->next_revision < view.compact_revision()) {
+    CancelCompacted(watcher, view.compact_revision());
     return true;
   }
   pass->AddBytesRead(options_.slice_bytes);
-  if (absl::Status status = events.ReadSlice(pass->view(), options_.slice_bytes); !status.ok()) {
+  if (absl::Status status = events.ReadSlice(view, options_.slice_bytes); !status.ok()) {
     CancelWithReason(watcher, status);
     return true;
   }
@@ -102,8 +104,9 @@ void WatchHub::EndFragments(WatchStream* stream) {
 
 bool WatchHub::FeedWholeRevision(HistoryPass* pass) {
   const std::int64_t revision = whole_revision_->selection().revision;
-  if (pass->view().current_revision() < revision) return false;
-  if (revision < pass->compact_revision()) {
+  const storage::ReadView& view = pass->ViewFor(revision, kept_views_.lock().get());
+  if (view.current_revision() < revision) return false;
+  if (revision < view.compact_revision()) {
     whole_revision_.reset();  // FeedHistory cancels its watchers
     return true;
   }
@@ -115,8 +118,12 @@ bool WatchHub::FeedWholeRevision(HistoryPass* pass) {
     return true;
   }
   whole_revision_read_at_ = now;
+  const AnswerMemory* const memory = options_.memory.get();
+  if (memory != nullptr && memory->is_reading && whole_revision_->bytes() >= memory->limit()) {
+    return false;
+  }
   pass->AddBytesRead(options_.slice_bytes);
-  absl::Status status = whole_revision_->ReadSlice(pass->view(), options_.slice_bytes);
+  absl::Status status = whole_revision_->ReadSlice(view, options_.slice_bytes);
   const std::size_t bytes_max =
       std::min(options_.large_response_bytes, kMessageBytesMax - kLeadBytesMax);
   if (status.ok() && whole_revision_->bytes() > bytes_max) status = TooLargeError(revision);

@@ -45,8 +45,11 @@ const Call::Bytes& EncodedEvent::Wire(bool with_prev_kv) {
   if (form != nullptr) return form;
   if (!both) {
     form = EncodeEvent(*event_, nullptr);
-  } else if (const auto previous = view_->Previous(*event_); previous.ok()) {
-    form = EncodeEvent(*event_, previous->get());
+  } else if (previous_left_->bytes_max > 0) {
+    const auto previous = view_->Previous(*event_);
+    if (previous.ok() && previous_left_->Take(*previous ? (*previous)->value().size() : 0)) {
+      form = EncodeEvent(*event_, previous->get());
+    }
   }
   return form;
 }

@@ -19,17 +19,20 @@ namespace stele::server {
 // An event and, once somebody wants them, its wire forms as an element of WatchResponse.events.
 class EncodedEvent {
  public:
-  // `view` is the one behind the event. Both outlive this.
-  EncodedEvent(const storage::Event* event, const storage::ReadView* view)
-      : event_(event), view_(view) {}
+  // `view` is the one behind the event, and a previous value counts against `previous_left`. All
+  // outlive this.
+  EncodedEvent(const storage::Event* event, const storage::ReadView* view,
+               storage::RangeBounds* previous_left)
+      : event_(event), view_(view), previous_left_(previous_left) {}
 
   bool IsDelete() const { return event_->type == mvccpb::Event::DELETE; }
-  // Null: the previous value could not be read.
+  // Null: the previous value could not be read within the bounds.
   const Call::Bytes& Wire(bool with_prev_kv);
 
  private:
   const storage::Event* const event_;
   const storage::ReadView* const view_;
+  storage::RangeBounds* const previous_left_;
   Call::Bytes plain_;
   Call::Bytes with_prev_kv_;
 };

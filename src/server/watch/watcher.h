@@ -12,6 +12,7 @@
 #include "absl/container/flat_hash_set.h"
 #include "absl/time/time.h"
 #include "src/server/rpc/call.h"
+#include "src/server/watch/kept_views.h"
 #include "src/server/watch/key_range_map.h"
 #include "src/server/watch/large_revision.h"
 #include "src/server/watch/watch_pressure.h"
@@ -55,6 +56,7 @@ struct Watcher {
   bool idle = true;
   // The revision at the cursor is too large to be read in one slice. Only while unsynced.
   bool at_large_revision = false;
+  std::shared_ptr<KeptViews> kept_views;  // only while unsynced or lagging, and may be null
 
   // The serialised watch_id field, the same in every response; null for id 0.
   Call::Bytes id_field;

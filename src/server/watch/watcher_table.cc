@@ -88,6 +88,7 @@ void WatcherTable::MoveToSynced(Watcher* watcher) {
   Dequeue(watcher);
   watcher->state = Watcher::State::kSynced;
   synced_.Add(watcher);
+  watcher->kept_views = nullptr;
 }
 
 void WatcherTable::MoveToUnsynced(Watcher* watcher) {

@@ -56,6 +56,13 @@ absl::Status AuthState::CheckKeys(const stelepb::Caller& caller,
   return absl::OkStatus();
 }
 
+std::optional<std::string> AuthState::FirstDenied(const stelepb::Caller& caller, KeyAccess access,
+                                                  std::string key) const {
+  const std::shared_ptr<const Permissions> permissions = PermissionsOf(*FindUser(caller.user()));
+  return (access == KeyAccess::kRead ? permissions->read : permissions->write)
+      .FirstOutside(std::move(key));
+}
+
 std::shared_ptr<const AuthState::Permissions> AuthState::PermissionsOf(
     const authpb::User& user) const {
   const std::lock_guard lock(mutex_);

@@ -63,6 +63,10 @@ class AuthState {
   absl::Status CheckRoot(const stelepb::Caller& caller) const;
   // The caller may touch all of these keys, and was found out at this revision or later.
   absl::Status CheckKeys(const stelepb::Caller& caller, std::span<const KeyNeed> needs) const;
+  // The first key from `key` on that no role grants to the caller, if there is one.
+  // REQUIRES: CheckUser passes, and the caller is a user
+  std::optional<std::string> FirstDenied(const stelepb::Caller& caller, KeyAccess access,
+                                         std::string key) const;
 
  private:
   struct Permissions {

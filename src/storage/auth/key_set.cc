@@ -61,4 +61,8 @@ bool KeySet::Covers(std::string_view key, std::string_view range_end) const {
   return Reaches(std::prev(next)->second, asked.end);
 }
 
+std::optional<std::string> KeySet::FirstOutside(std::string key) const {
+  return Covers(key, "") ? std::prev(intervals_.upper_bound(key))->second : std::move(key);
+}
+
 }  // namespace stele::storage

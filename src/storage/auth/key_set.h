@@ -19,6 +19,8 @@ class KeySet {
   // Whether every key of the interval is in the set. An interval that holds no key is looked at as
   // if it were its first one.
   bool Covers(std::string_view key, std::string_view range_end) const;
+  // The first key from `key` on that is not in the set, if there is one.
+  std::optional<std::string> FirstOutside(std::string key) const;
 
  private:
   using End = std::optional<std::string>;  // exclusive; none: unbounded

@@ -48,7 +48,8 @@ absl::Status CheckKeysOf(const AuthState& auth, const stelepb::Caller& caller, K
       needs.reserve(page->keys.size());
       for (const std::string& key : page->keys) needs.push_back({access, key, {}});
       if (absl::Status refused = auth.CheckKeys(caller, needs); !refused.ok()) return refused;
-      from = std::move(page->next);
+      // The keys up to the end of a grant need no look, however many they are.
+      from = page->next ? auth.FirstDenied(caller, access, *std::move(page->next)) : std::nullopt;
     }
   }
   return absl::OkStatus();

@@ -42,6 +42,9 @@ void AddNeeds(const etcdserverpb::DeleteRangeRequest& request, RequestNeeds* nee
 void AddNeeds(const etcdserverpb::TxnRequest& request, RequestNeeds* needs);
 void AddNeeds(const etcdserverpb::WatchCreateRequest& request, RequestNeeds* needs);
 
+// The size of page that suits the checks below, which skip most keys.
+inline constexpr std::size_t kCheckedKeyBytes = 128;
+
 // The first keys of a lease that are not less than `from`; none if there is no such lease.
 using KeysOfLease =
     std::function<absl::StatusOr<KeyPage>(std::int64_t lease, std::string_view from)>;

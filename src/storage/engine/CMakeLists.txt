@@ -9,5 +9,5 @@ if(NOT STELE_SANITIZE)
 endif()
 stele_library(stele_engine_rocks
   SOURCES rocks_engine.cc rocks_options.cc rocks_reads.cc space_reclaimer.cc table_files.cc
-          manifest_guard.cc memtable_order.cc read_ahead.cc table_cuts.cc table_sizes.cc
+          long_key_blocks.cc manifest_guard.cc memtable_order.cc read_ahead.cc table_cuts.cc table_sizes.cc
   LIBS stele_crc32c stele_file_system absl::status absl::statusor absl::strings ${rocksdb})

@@ -149,6 +149,11 @@ class Engine {
   // Frees the space of all records that were removed before the call, or says why it cannot. Any
   // thread; blocks, but nobody else: reads and writes go on. Gives up soon after `given_up` is set.
   virtual absl::Status ReclaimSpace(std::atomic<bool>* /*given_up*/) { return absl::OkStatus(); }
+  // The same for Family::kHistory alone, and only if many of its records are removed ones, which
+  // every scan would step over. A failure leaves them where they are.
+  virtual void PurgeHistory(std::atomic<bool>* /*given_up*/) {}
+  // The first and the last key of all files, which the engine keeps in memory. Any thread.
+  virtual std::uint64_t BoundaryKeyBytes() { return 0; }
   // Those in use now; any of them may be let go at any time. Any thread.
   virtual std::vector<StoredFile> Files() = 0;
 };

@@ -201,6 +201,8 @@ class RocksEngine : public Engine {
     cache_->SetCapacity(cache_bytes_ - lent_bytes_);
   }
 
+  std::uint64_t BoundaryKeyBytes() override { return sizes_->BoundaryKeyBytes(db_.get()); }
+
   std::vector<StoredFile> Files() override {
     std::vector<rocksdb::LiveFileMetaData> tables;
     db_->GetLiveFilesMetaData(&tables);
@@ -231,6 +233,15 @@ class RocksEngine : public Engine {
     return absl::ResourceExhaustedError(
         "not enough free disk space to defragment all of the store; free some, or delete more keys "
         "and compact");
+  }
+
+  void PurgeHistory(std::atomic<bool>* given_up) override {
+    const std::lock_guard one_at_a_time(reclaim_mutex_);
+    rocksdb::ColumnFamilyHandle* const history = handles_[Slot(Family::kHistory)];
+    if (!HasManyTombstones(db_.get(), history)) return;
+    SpaceReclaimer reclaimer(db_.get(), {history}, room_beside_reclaiming_, lacks_room_);
+    if (reclaimer.AwaitRoomToFlush() && Flush().ok())
+      reclaimer.Run(*given_up).PermitUncheckedError();
   }
 
  private:

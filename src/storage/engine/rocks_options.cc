@@ -16,6 +16,7 @@
 #include "rocksdb/version.h"
 #include "src/raft/check.h"
 #include "src/storage/engine/compaction_pace.h"
+#include "src/storage/engine/long_key_blocks.h"
 #include "src/storage/engine/memtable_order.h"
 #include "src/storage/engine/table_cuts.h"
 #include "src/storage/transfer_pace.h"
@@ -188,6 +189,7 @@ rocksdb::ColumnFamilyOptions MakeFamilyOptions(const RocksEngineOptions& options
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = cache;
   table.block_size = kBlockBytes;
+  if (family != Family::kRev) table.flush_block_policy_factory = LongKeyBlocks();
   table.format_version = 5;
   table.checksum = rocksdb::kXXH3;
   table.cache_index_and_filter_blocks = true;

@@ -154,6 +154,22 @@ bool OnlyOneFileFits(const rocksdb::LevelMetaData& level, std::uint64_t bytes) {
 
 }  // namespace
 
+bool HasManyTombstones(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* handle) {
+  using Properties = rocksdb::DB::Properties;
+  constexpr std::uint64_t kFewTombstones = 10'000;  // a scan passes them in a millisecond or two
+  std::uint64_t records = Property(db, handle, Properties::kNumEntriesActiveMemTable) +
+                          Property(db, handle, Properties::kNumEntriesImmMemTables);
+  std::uint64_t tombstones = Property(db, handle, Properties::kNumDeletesActiveMemTable) +
+                             Property(db, handle, Properties::kNumDeletesImmMemTables);
+  rocksdb::TablePropertiesCollection tables;
+  if (!db->GetPropertiesOfAllTables(handle, &tables).ok()) return false;
+  for (const auto& [path, properties] : tables) {
+    records += properties->num_entries;
+    tombstones += properties->num_deletions;
+  }
+  return tombstones > std::max(kFewTombstones, records / 4);
+}
+
 bool SpaceReclaimer::AwaitRoomToFlush() {
   for (int refused = 0; AvailableBytes(db_->GetName()) < UnflushedBytes(db_); ++refused) {
     if (refused == kRefusedMax) return false;

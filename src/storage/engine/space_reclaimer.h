@@ -12,6 +12,9 @@
 
 namespace stele::storage {
 
+// Whether a rewrite of the family costs only a few records for each tombstone that it removes.
+bool HasManyTombstones(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* handle);
+
 class SpaceReclaimer {
  public:
   // Leaves so many bytes free on the disk beside what flushes need. `lacks_room` is called before

@@ -1,5 +1,7 @@
 #include "src/storage/engine/table_sizes.h"
 
+#include <vector>
+
 #include "rocksdb/table_properties.h"
 #include "src/storage/engine/table_files.h"
 
@@ -23,11 +25,21 @@ std::uint64_t TableSizes::RawBytes(rocksdb::DB* db, rocksdb::ColumnFamilyHandle*
   return sum;
 }
 
+std::uint64_t TableSizes::BoundaryKeyBytes(rocksdb::DB* db) {
+  if (!has_changed_.exchange(false)) return boundary_key_bytes_;
+  std::vector<rocksdb::LiveFileMetaData> tables;
+  db->GetLiveFilesMetaData(&tables);
+  std::uint64_t bytes = 0;
+  for (const auto& table : tables) bytes += table.smallestkey.size() + table.largestkey.size();
+  return boundary_key_bytes_ = bytes;
+}
+
 void TableSizes::OnTableFileCreated(const rocksdb::TableFileCreationInfo& info) {
   if (info.status.ok()) Remember(info.file_path, info.table_properties);
 }
 
 void TableSizes::OnTableFileDeleted(const rocksdb::TableFileDeletionInfo& info) {
+  has_changed_ = true;
   const std::lock_guard lock(mutex_);
   bytes_.erase(TableName(info.file_path));
 }

@@ -45,6 +45,8 @@ class CurrentStore {
   std::shared_ptr<const storage::ReadView> View();
   // See Engine. Any thread.
   absl::Status ReclaimSpace(std::atomic<bool>* given_up);
+  void PurgeHistory(std::atomic<bool>* given_up) { Hold()->engine->PurgeHistory(given_up); }
+  std::uint64_t BoundaryKeyBytes() { return Hold()->engine->BoundaryKeyBytes(); }
   // Of the store in force. Any thread.
   std::vector<storage::StoredFile> Files();
   // Runs `job` in the background, and keeps the store that is in force open until it has ended.

@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 
+#include "src/base/status_macros.h"
 #include "src/storage/mutation.h"
 #include "src/storage/mvcc/errors.h"
 #include "src/storage/mvcc/key_codec.h"
@@ -22,7 +24,7 @@ constexpr std::size_t kBytesScannedMax = std::size_t{8} << 20;
 // A revision with more changes, or with more bytes of events in the interval, is `too_large`.
 constexpr std::uint32_t kRevisionChangesMax = 16'384;
 constexpr std::size_t kRevisionBytesMax = std::size_t{16} << 20;
-// The most records that ChangesByKey looks at.
+// The most records that are looked at by key at once, and the most removed ones.
 constexpr std::size_t kRecordsByKeyMax = 20'000;
 
 std::shared_ptr<const mvccpb::KeyValue> MakeKeyValue(const ChangeRecord& change) {
@@ -37,40 +39,69 @@ std::shared_ptr<const mvccpb::KeyValue> MakeKeyValue(const ChangeRecord& change)
   return kv;
 }
 
+// Finds the changes of an interval by its keys, a few records at a time.
+class KeyWalk {
+ public:
+  KeyWalk(const EngineSnapshot& snapshot, const KeyInterval& interval, std::int64_t from)
+      : snapshot_(snapshot), interval_(interval), from_(from) {}
+
+  // Looks at up to `records` more. Returns whether it has all changes. kOutOfRange: it has given
+  // up, because there are too many removed records.
+  absl::StatusOr<bool> Advance(std::size_t records) {
+    if (live_ == nullptr) {
+      live_ = snapshot_.NewBriefIterator(Family::kKey, interval_.end(), kRecordsByKeyMax);
+      live_->Seek(interval_.begin());
+    }
+    for (; live_->Valid(); live_->Next()) {
+      if (records-- == 0) return false;
+      KeyMeta meta;
+      if (!DecodeKeyMeta(live_->value(), &meta)) return DamagedRecord("key");
+      if (meta.mod.main >= from_) changes_.push_back(meta.mod);
+    }
+    if (!live_->status().ok()) return live_->status();
+    if (former_ == nullptr) {
+      former_ = snapshot_.NewBriefIterator(
+          Family::kHistory, interval_.unbounded() ? "" : HistoryLowerBound(interval_.end()),
+          kRecordsByKeyMax);
+      former_->Seek(HistoryLowerBound(interval_.begin()));
+    }
+    while (former_->Valid()) {
+      if (records-- == 0) return false;
+      std::string key;
+      Revision revision;
+      if (!DecodeHistoryKey(former_->key(), &key, &revision)) return DamagedRecord("history");
+      if (revision.main >= from_) {
+        changes_.push_back(revision);
+        former_->Next();
+      } else {
+        former_->Seek(HistoryLowerBound(key + '\0'));  // the rest of this key is older
+      }
+    }
+    if (!former_->status().ok()) return former_->status();
+    std::ranges::sort(changes_);
+    return true;
+  }
+
+  const std::vector<Revision>& changes() const { return changes_; }
+
+ private:
+  const EngineSnapshot& snapshot_;
+  const KeyInterval& interval_;
+  const std::int64_t from_;
+  std::unique_ptr<Iterator> live_;
+  std::unique_ptr<Iterator> former_;
+  std::vector<Revision> changes_;
+};
+
 }  // namespace
 
 absl::StatusOr<std::vector<Revision>> ChangesByKey(const EngineSnapshot& snapshot,
                                                    const KeyInterval& interval, std::int64_t from,
                                                    std::size_t records_max) {
-  const absl::Status too_many = absl::OutOfRangeError("too many records");
-  std::vector<Revision> changes;
-  std::size_t looked_at = 0;
-  const auto live = snapshot.NewBriefIterator(Family::kKey, interval.end(), records_max);
-  for (live->Seek(interval.begin()); live->Valid(); live->Next()) {
-    if (++looked_at > records_max) return too_many;
-    KeyMeta meta;
-    if (!DecodeKeyMeta(live->value(), &meta)) return DamagedRecord("key");
-    if (meta.mod.main >= from) changes.push_back(meta.mod);
-  }
-  if (!live->status().ok()) return live->status();
-  const auto former = snapshot.NewBriefIterator(
-      Family::kHistory, interval.unbounded() ? "" : HistoryLowerBound(interval.end()), records_max);
-  former->Seek(HistoryLowerBound(interval.begin()));
-  while (former->Valid()) {
-    if (++looked_at > records_max) return too_many;
-    std::string key;
-    Revision revision;
-    if (!DecodeHistoryKey(former->key(), &key, &revision)) return DamagedRecord("history");
-    if (revision.main >= from) {
-      changes.push_back(revision);
-      former->Next();
-    } else {
-      former->Seek(HistoryLowerBound(key + '\0'));  // the rest of this key is older
-    }
-  }
-  if (!former->status().ok()) return former->status();
-  std::ranges::sort(changes);
-  return changes;
+  KeyWalk walk(snapshot, interval, from);
+  STELE_TRY_ASSIGN(const bool has_all, walk.Advance(records_max));
+  if (!has_all) return absl::OutOfRangeError("too many records");
+  return walk.changes();
 }
 
 absl::StatusOr<std::shared_ptr<const mvccpb::KeyValue>> ReadPrevious(const EngineSnapshot& snapshot,
@@ -131,8 +162,9 @@ class Events {
       ++revisions_;
       revision_bytes_ = 0;
     }
+    bytes += PreviousBytes(*event);
     bytes_ += bytes;
-    revision_bytes_ += bytes + PreviousBytes(*event);
+    revision_bytes_ += bytes;
     batches_->back().events.push_back(*std::move(event));
     return absl::OkStatus();
   }
@@ -164,7 +196,7 @@ class Events {
   std::size_t revision_bytes_ = 0;  // of the last batch
 };
 
-absl::Status ReadChanges(const EngineSnapshot& snapshot, const std::vector<Revision>& changes,
+absl::Status ReadChanges(const EngineSnapshot& snapshot, std::span<const Revision> changes,
                          Events* events, std::int64_t* next) {
   std::string engine_key;
   std::int64_t last_seen = 0;
@@ -197,8 +229,11 @@ absl::StatusOr<bool> HasTooManyChanges(const EngineSnapshot& snapshot, std::int6
   return bytes->has_value();
 }
 
+// For each change of another key, `by_key` gets about as much work, and takes over if it finishes
+// first. So the cost follows the interval or the history, whichever is smaller. It may be null.
 absl::Status ScanChanges(const EngineSnapshot& snapshot, const KeyInterval& interval,
-                         std::int64_t from, Events* events, std::int64_t* next) {
+                         std::int64_t from, KeyWalk* by_key, Events* events, std::int64_t* next) {
+  constexpr std::size_t kBytesPerStep = 128;
   std::string engine_key;
   EncodeRevisionKey(Revision{from, 0}, &engine_key);
   const std::unique_ptr<Iterator> iterator = snapshot.NewIterator(Family::kRev, "");
@@ -224,7 +259,16 @@ absl::Status ScanChanges(const EngineSnapshot& snapshot, const KeyInterval& inte
       break;
     }
     bytes_scanned += iterator->key().size() + iterator->value().size();
-    if (!interval.Contains(change.key)) continue;
+    if (!interval.Contains(change.key)) {
+      if (by_key == nullptr) continue;
+      const absl::StatusOr<bool> has_all =
+          by_key->Advance(1 + iterator->value().size() / kBytesPerStep);
+      if (!has_all.ok()) by_key = nullptr;  // the scan meets any damage that concerns it
+      if (!has_all.value_or(false)) continue;
+      const std::vector<Revision>& all = by_key->changes();
+      return ReadChanges(snapshot, {std::ranges::upper_bound(all, revision), all.end()}, events,
+                         next);
+    }
     absl::Status added = events->Add(revision, change, iterator->value().size());
     if (!added.ok()) return added;
     if (events->LastRevisionIsTooLarge()) {
@@ -254,18 +298,16 @@ absl::Status ReadEventHistory(const EngineSnapshot& snapshot, const KeyInterval&
   const absl::StatusOr<bool> is_large = HasTooManyChanges(snapshot, from);
   if (!is_large.ok()) return is_large.status();
   const bool is_long = current_revision - from >= static_cast<std::int64_t>(few);
-  if ((is_long || *is_large) && !interval.IsEmpty()) {
-    // The more history there is, the more keys are looked at faster. Still no more than a slice of
-    // history takes.
-    const auto records_max =
-        *is_large ? kRecordsByKeyMax
-                  : std::clamp<std::size_t>(static_cast<std::size_t>(current_revision - from) / 8,
-                                            1000, kRecordsByKeyMax);
-    const auto changes = ChangesByKey(snapshot, interval, from, records_max);
-    if (changes.ok()) return ReadChanges(snapshot, *changes, &events, next);
-    if (!absl::IsOutOfRange(changes.status())) return changes.status();
+  KeyWalk walk(snapshot, interval, from);
+  KeyWalk* by_key = interval.IsEmpty() ? nullptr : &walk;
+  if ((is_long || *is_large) && by_key != nullptr) {
+    constexpr std::size_t kFewRecords = 1000;
+    const absl::StatusOr<bool> has_all = walk.Advance(*is_large ? kRecordsByKeyMax : kFewRecords);
+    if (has_all.value_or(false)) return ReadChanges(snapshot, walk.changes(), &events, next);
+    if (!has_all.ok() && !absl::IsOutOfRange(has_all.status())) return has_all.status();
+    if (!has_all.ok()) by_key = nullptr;
   }
-  if (!*is_large) return ScanChanges(snapshot, interval, from, &events, next);
+  if (!*is_large) return ScanChanges(snapshot, interval, from, by_key, &events, next);
   *next = events.EndAtLargeRevision(from);
   return absl::OkStatus();
 }

@@ -22,7 +22,7 @@ class Gap {
     std::int64_t count = 0;
     KeyCounts::Block block{.begin = interval.begin(), .end = ""};
     for (; cursor->Valid(); cursor->Next()) {
-      if (left_-- == 0) return absl::CancelledError("a large answer");
+      if (left_-- == 0) return BeyondBoundsError();
       if (std::cmp_equal(block.count, counts_->limits().block_keys)) {
         block.end = cursor->key();
         std::string next = block.end;

@@ -15,8 +15,8 @@
 #include "absl/status/statusor.h"
 #include "proto/rpc.pb.h"
 #include "src/storage/mvcc/key_interval.h"
+#include "src/storage/mvcc/range_bounds.h"
 #include "src/storage/mvcc/record_codec.h"
-#include "src/storage/mvcc/splices.h"
 
 namespace stele::storage {
 
@@ -52,7 +52,7 @@ class KeySource {
     const std::unique_ptr<KeyCursor> cursor = Scan(interval);
     std::int64_t count = 0;
     for (; cursor->Valid(); cursor->Next()) {
-      if (std::cmp_equal(count, most)) return absl::CancelledError("a large answer");
+      if (std::cmp_equal(count, most)) return BeyondBoundsError();
       ++count;
     }
     if (!cursor->status().ok()) return cursor->status();
@@ -61,25 +61,6 @@ class KeySource {
   // The whole version that Find or Scan named by `meta`.
   virtual absl::Status Load(std::string_view key, const KeyMeta& meta,
                             mvccpb::KeyValue* kv) const = 0;
-  // The same for many, appended to `kvs` in the order of `found`.
-  virtual absl::Status LoadAll(const std::vector<FoundKey>& found, KeyValues* kvs) const {
-    for (const FoundKey& element : found) {
-      absl::Status status = Load(element.key, element.meta, kvs->Add());
-      if (!status.ok()) return status;
-    }
-    return absl::OkStatus();
-  }
-  // The same in the wire form of RangeResponse.kvs. Cancelled once the values are larger than
-  // `bytes_max`. Large values may go to `splices`, which is empty or null.
-  virtual absl::Status EncodeAll(const std::vector<FoundKey>& found, std::size_t bytes_max,
-                                 std::string* out, Splices* /*splices*/) const {
-    etcdserverpb::RangeResponse response;
-    absl::Status status = LoadAll(found, response.mutable_kvs());
-    if (!status.ok()) return status;
-    if (response.ByteSizeLong() > bytes_max) return absl::CancelledError("a large answer");
-    response.AppendToString(out);
-    return absl::OkStatus();
-  }
 };
 
 }  // namespace stele::storage

@@ -14,10 +14,8 @@ std::string AttachmentKey(std::int64_t lease, std::string_view key) {
   return result;
 }
 
-namespace {
-
-absl::StatusOr<KeyPage> ReadAttached(const EngineSnapshot& snapshot, std::int64_t lease,
-                                     std::string_view from, std::size_t bytes_max) {
+absl::StatusOr<KeyPage> AttachedKeyPage(const EngineSnapshot& snapshot, std::int64_t lease,
+                                        std::string_view from, std::size_t bytes_max) {
   // A tight bound keeps the iterator from stepping over the removed keys of the following leases.
   const std::uint64_t next_id = static_cast<std::uint64_t>(lease) + 1;
   const std::unique_ptr<Iterator> iterator =
@@ -39,20 +37,12 @@ absl::StatusOr<KeyPage> ReadAttached(const EngineSnapshot& snapshot, std::int64_
   return page;
 }
 
-}  // namespace
-
 absl::StatusOr<std::vector<std::string>> AttachedKeys(const EngineSnapshot& snapshot,
                                                       std::int64_t lease) {
   absl::StatusOr<KeyPage> all =
-      ReadAttached(snapshot, lease, "", std::numeric_limits<std::size_t>::max());
+      AttachedKeyPage(snapshot, lease, "", std::numeric_limits<std::size_t>::max());
   if (!all.ok()) return all.status();
   return std::move(all->keys);
-}
-
-absl::StatusOr<KeyPage> AttachedKeyPage(const EngineSnapshot& snapshot, std::int64_t lease,
-                                        std::string_view from) {
-  constexpr std::size_t kPageBytes = std::size_t{128} << 10U;
-  return ReadAttached(snapshot, lease, from, kPageBytes);
 }
 
 }  // namespace stele::storage

@@ -22,6 +22,6 @@ absl::StatusOr<std::vector<std::string>> AttachedKeys(const EngineSnapshot& snap
 
 // The first of those that are not less than `from`.
 absl::StatusOr<KeyPage> AttachedKeyPage(const EngineSnapshot& snapshot, std::int64_t lease,
-                                        std::string_view from);
+                                        std::string_view from, std::size_t bytes_max);
 
 }  // namespace stele::storage

@@ -116,6 +116,11 @@ Revision PendingWrites::NextRevision() const {
   return Revision{current_revision_ + 1, static_cast<std::uint32_t>(sub)};
 }
 
+Revision PendingWrites::LastChange() const {
+  if (!HasDraft()) return {current_revision_, kSubMax};
+  return {current_revision_ + 1, NextRevision().sub - 1};
+}
+
 void PendingWrites::Put(std::string key, std::string value, std::int64_t lease,
                         const std::optional<KeyMeta>& before) {
   KeyMeta after;
@@ -144,8 +149,7 @@ absl::Status PendingWrites::Delete(std::string_view key, const KeyMeta& before) 
   event.kv = std::move(kv);
   event.prev = before.mod;
   Record(std::string(key), before, std::nullopt, std::move(event));
-  draft_deletion_bytes_ += DeletionBytes(key);
-  return draft_deletion_bytes_ > spilling_.bytes ? Spill() : absl::OkStatus();
+  return Grow(ChangeBytes(key, ""));
 }
 
 absl::Status PendingWrites::Spill() {
@@ -157,7 +161,7 @@ absl::Status PendingWrites::Spill() {
     Encode(change, Revision{current_revision_ + 1, spilled_changes_++});
   }
   draft_.clear();
-  draft_deletion_bytes_ = 0;
+  draft_grown_bytes_ = 0;
   overlay_.clear();
   attachment_changes_.clear();
   absl::StatusOr<std::shared_ptr<const EngineSnapshot>> written = spilling_.write();
@@ -217,7 +221,7 @@ void PendingWrites::Keep() {
   if (events.too_large) unspilled_events_.swap(events.events);
   events_->push_back(std::move(events));
   draft_.clear();
-  draft_deletion_bytes_ = 0;
+  draft_grown_bytes_ = 0;
   key_difference_ += std::exchange(draft_key_difference_, 0);
   change_bytes_ += std::exchange(draft_change_bytes_, 0);
   ++current_revision_;
@@ -250,7 +254,7 @@ void PendingWrites::Drop() {
     }
     draft_.pop_back();
   }
-  draft_deletion_bytes_ = 0;
+  draft_grown_bytes_ = 0;
   draft_key_difference_ = 0;
   draft_change_bytes_ = 0;
   spilled_changes_ = 0;
@@ -262,9 +266,9 @@ void PendingWrites::RememberChanges() {
   for (const auto& [key, meta] : overlay_) memory_->metas.Put(key, meta);
 }
 
-absl::StatusOr<KeyPage> PendingWrites::LeaseKeyPage(std::int64_t lease,
-                                                    std::string_view from) const {
-  absl::StatusOr<KeyPage> page = AttachedKeyPage(*base_, lease, from);
+absl::StatusOr<KeyPage> PendingWrites::LeaseKeyPage(std::int64_t lease, std::string_view from,
+                                                    std::size_t bytes_max) const {
+  absl::StatusOr<KeyPage> page = AttachedKeyPage(*base_, lease, from, bytes_max);
   if (!page.ok() || attachment_changes_.empty()) return page;
   absl::btree_map<std::string, bool> attached;
   for (std::string& key : page->keys) attached.emplace(std::move(key), true);

@@ -29,14 +29,16 @@
 
 namespace stele::storage {
 
-// The memory that the deletion of a key uses until its pass ends, approximately: the event, the
-// overlay, and four records in the batch and again in the memtables.
-inline std::size_t DeletionBytes(std::string_view key) { return 512 + 10 * key.size(); }
+// The memory that a change uses until its pass ends, approximately: the event, the overlay, and up
+// to four records in the batch and again in the memtables.
+inline std::size_t ChangeBytes(std::string_view key, std::string_view value) {
+  return 512 + 10 * key.size() + 2 * value.size();
+}
 
 class PendingWrites : public KeySource {
  public:
   struct Spilling {
-    std::size_t bytes = 0;  // of DeletionBytes in a draft
+    std::size_t bytes = 0;  // that a draft may Grow
     // Writes and clears the batch, with a state record that marks the revision as partial. Returns
     // a snapshot that contains it.
     std::function<absl::StatusOr<std::shared_ptr<const EngineSnapshot>>()> write;
@@ -60,6 +62,11 @@ class PendingWrites : public KeySource {
            const std::optional<KeyMeta>& before);
   // May spill, which invalidates cursors. An error is the engine's.
   absl::Status Delete(std::string_view key, const KeyMeta& before);
+  // Counts memory of the draft that the size of its entry does not limit. May spill, as Delete.
+  absl::Status Grow(std::size_t bytes) {
+    draft_grown_bytes_ += bytes;
+    return draft_grown_bytes_ > spilling_.bytes ? Spill() : absl::OkStatus();
+  }
 
   // For changes that were written to the batch directly: keys created less keys deleted.
   void NoteLoadedKeys(std::int64_t difference) { key_difference_ += difference; }
@@ -69,7 +76,8 @@ class PendingWrites : public KeySource {
 
   // The first keys attached to a lease that are not less than `from`.
   // REQUIRES: the draft has changed none of those
-  absl::StatusOr<KeyPage> LeaseKeyPage(std::int64_t lease, std::string_view from) const;
+  absl::StatusOr<KeyPage> LeaseKeyPage(std::int64_t lease, std::string_view from,
+                                       std::size_t bytes_max = KeyPage::kBytes) const;
 
   bool HasDraft() const { return !draft_.empty() || spilled_changes_ != 0; }
   // A draft of this pass has spilled, whether it was kept or not.
@@ -87,6 +95,8 @@ class PendingWrites : public KeySource {
   std::int64_t current_revision() const { return current_revision_; }
   // What a response inside the command reports: counts the draft.
   std::int64_t RevisionNow() const { return current_revision_ + (HasDraft() ? 1 : 0); }
+  // The newest change, draft included. Without a draft, the end of the current revision.
+  Revision LastChange() const;
   const EngineSnapshot& base() const { return *base_; }
 
   // A draft that has spilled becomes a `too_large` batch.
@@ -132,7 +142,7 @@ class PendingWrites : public KeySource {
   absl::btree_map<std::string, bool> attachment_changes_;  // lease index key -> is attached
   std::vector<DraftChange> draft_;                         // without what has spilled
   ChangeStamp stamp_;
-  std::size_t draft_deletion_bytes_ = 0;
+  std::size_t draft_grown_bytes_ = 0;
   std::int64_t draft_key_difference_ = 0;
   std::int64_t key_difference_ = 0;
   std::uint64_t draft_change_bytes_ = 0;

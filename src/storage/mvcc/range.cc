@@ -1,7 +1,6 @@
 #include "src/storage/mvcc/range.h"
 
 #include <algorithm>
-#include <iterator>
 #include <limits>
 #include <memory>
 #include <optional>
@@ -9,10 +8,12 @@
 #include <utility>
 #include <vector>
 
+#include "src/base/status_macros.h"
 #include "src/storage/mutation.h"
 #include "src/storage/mvcc/errors.h"
 #include "src/storage/mvcc/key_interval.h"
 #include "src/storage/mvcc/key_value_wire.h"
+#include "src/storage/mvcc/ranking.h"
 
 namespace stele::storage {
 
@@ -29,8 +30,6 @@ std::size_t CountedMax(std::size_t keys_max) {
   constexpr std::size_t kFewMilliseconds = 10'000;
   return keys_max == RangeBounds::kAny ? RangeBounds::kAny : kFewMilliseconds;
 }
-
-absl::Status LargeAnswer() { return absl::CancelledError("a large answer"); }
 
 bool WithinBounds(std::int64_t value, std::int64_t min, std::int64_t max) {
   return (min == 0 || value >= min) && (max == 0 || value <= max);
@@ -60,36 +59,6 @@ bool IsCutBeforeSorting(const RangeRequest& request) {
          request.limit() > 0 && request.limit() < std::numeric_limits<std::int64_t>::max();
 }
 
-std::int64_t NumberToSortBy(RangeRequest::SortTarget target, const KeyMeta& meta) {
-  switch (target) {
-    case RangeRequest::VERSION:
-      return meta.version;
-    case RangeRequest::CREATE:
-      return meta.create_revision;
-    default:
-      return meta.mod.main;
-  }
-}
-
-// Equal elements stay in key order in both directions, so that every member answers the same.
-template <class Element, class Projection>
-void SortBy(RangeRequest::SortOrder order, std::vector<Element>* elements, Projection projection) {
-  const bool descend = order == RangeRequest::DESCEND;
-  std::stable_sort(elements->begin(), elements->end(), [&](const Element& a, const Element& b) {
-    return descend ? projection(b) < projection(a) : projection(a) < projection(b);
-  });
-}
-
-void SortFound(const RangeRequest& request, std::vector<FoundKey>* found) {
-  if (request.sort_target() == RangeRequest::KEY) {
-    if (request.sort_order() == RangeRequest::DESCEND) std::reverse(found->begin(), found->end());
-    return;
-  }
-  SortBy(request.sort_order(), found, [&](const FoundKey& element) {
-    return NumberToSortBy(request.sort_target(), element.meta);
-  });
-}
-
 // What is to be returned, values not read yet.
 struct Selection {
   std::vector<FoundKey> found;
@@ -97,122 +66,87 @@ struct Selection {
   bool more = false;
 };
 
-// Cuts to the limit; true if that took something away.
-template <class Element>
-bool CutToLimit(const RangeRequest& request, std::vector<Element>* elements) {
-  if (request.limit() <= 0) return false;
-  const auto limit = static_cast<std::uint64_t>(request.limit());
-  if (elements->size() <= limit) return false;
-  elements->resize(static_cast<std::size_t>(limit));
-  return true;
-}
-
-absl::Status OnlyCount(const KeySource& source, const KeyInterval& interval, std::size_t keys_max,
-                       Selection* selection) {
-  const absl::StatusOr<std::int64_t> count = source.Count(interval, CountedMax(keys_max));
-  if (!count.ok()) return count.status();
-  selection->count = *count;
-  return absl::OkStatus();
-}
-
-absl::Status SelectOneKey(const KeySource& source, const RangeRequest& request,
-                          Selection* selection) {
-  absl::StatusOr<std::optional<KeyMeta>> meta = source.Find(request.key());
-  if (!meta.ok()) return meta.status();
-  if (!*meta) return absl::OkStatus();
-  selection->count = 1;
-  if (request.count_only() || !PassesFilters(request, **meta)) return absl::OkStatus();
-  selection->found.push_back({request.key(), **meta});
-  return absl::OkStatus();
-}
-
-// In key order: takes the first `most`, or all if that is not above 0, and counts the others.
-absl::Status SelectInKeyOrder(const KeySource& source, const KeyInterval& interval,
-                              std::int64_t most, std::size_t keys_max, Selection* selection) {
-  const std::unique_ptr<KeyCursor> cursor = source.Scan(interval);
-  std::vector<FoundKey>& found = selection->found;
-  for (; cursor->Valid(); cursor->Next()) {
-    if (most > 0 && std::cmp_greater_equal(found.size(), most)) break;
-    if (found.size() >= keys_max) return LargeAnswer();
-    found.push_back({std::string(cursor->key()), cursor->meta()});
-  }
-  if (!cursor->status().ok()) return cursor->status();
-  selection->count = std::ssize(found);
-  if (!cursor->Valid()) return absl::OkStatus();
-  const absl::StatusOr<std::int64_t> others =
-      source.Count(interval.From(cursor->key()), CountedMax(keys_max));
-  if (!others.ok()) return others.status();
-  selection->count += *others;
-  selection->more = true;
-  return absl::OkStatus();
-}
-
-// All that pass the filters, in key order.
-absl::Status SelectFiltered(const KeySource& source, const KeyInterval& interval,
-                            const RangeRequest& request, std::size_t keys_max,
-                            Selection* selection) {
-  const std::unique_ptr<KeyCursor> cursor = source.Scan(interval);
-  for (; cursor->Valid(); cursor->Next()) {
-    if (std::cmp_greater_equal(selection->count, keys_max)) return LargeAnswer();
-    ++selection->count;
-    if (!PassesFilters(request, cursor->meta())) continue;
-    selection->found.push_back({std::string(cursor->key()), cursor->meta()});
-  }
-  return cursor->status();
-}
-
-bool IsSortedByValue(const RangeRequest& request) {
-  return request.sort_target() == RangeRequest::VALUE && !request.count_only();
-}
-
-// Unless values decide. In the order in which it is to be returned.
-absl::Status Select(const KeySource& source, const KeyInterval& interval,
-                    const RangeRequest& request, std::size_t keys_max, Selection* selection) {
+// Calls `keep(key, meta)`, which returns a status, for the keys that may be returned, in key order.
+// Sets the count, and `more` if the limit has left a key out.
+template <class Keep>
+absl::Status Walk(const KeySource& source, const RangeRequest& request, std::size_t keys_max,
+                  Selection* selection, const Keep& keep) {
+  const KeyInterval interval(request.key(), request.range_end());
   if (interval.IsEmpty()) return absl::OkStatus();
-  if (interval.IsSingle()) return SelectOneKey(source, request, selection);
-  if (request.count_only()) return OnlyCount(source, interval, keys_max, selection);
-  if (!WantsSort(request) && !HasFilters(request)) {
-    return SelectInKeyOrder(source, interval, request.limit(), keys_max, selection);
+  if (interval.IsSingle()) {
+    STELE_TRY_ASSIGN(const std::optional<KeyMeta> meta, source.Find(request.key()));
+    selection->count = meta ? 1 : 0;
+    const bool is_kept = meta && !request.count_only() && PassesFilters(request, *meta);
+    return is_kept ? keep(request.key(), *meta) : absl::OkStatus();
   }
-  absl::Status status =
-      IsCutBeforeSorting(request)
-          ? SelectInKeyOrder(source, interval, request.limit() + 1, keys_max, selection)
-          : SelectFiltered(source, interval, request, keys_max, selection);
-  if (!status.ok()) return status;
-  if (IsSortedByValue(request)) return absl::OkStatus();
-  SortFound(request, &selection->found);
-  selection->more = CutToLimit(request, &selection->found);
+  if (request.count_only()) {
+    STELE_TRY_ASSIGN(selection->count, source.Count(interval, CountedMax(keys_max)));
+    return absl::OkStatus();
+  }
+  std::uint64_t wanted = std::numeric_limits<std::uint64_t>::max();
+  if (request.limit() > 0 && !WantsSort(request)) {
+    wanted = static_cast<std::uint64_t>(request.limit());
+  } else if (IsCutBeforeSorting(request)) {
+    wanted = static_cast<std::uint64_t>(request.limit()) + 1;
+  }
+  const bool has_filters = HasFilters(request);
+  const std::unique_ptr<KeyCursor> cursor = source.Scan(interval);
+  std::size_t count = 0;
+  for (; cursor->Valid(); cursor->Next(), ++count) {
+    const bool passes = !has_filters || PassesFilters(request, cursor->meta());
+    if (passes && wanted-- == 0) break;
+    if (count >= keys_max) return BeyondBoundsError();
+    if (passes) STELE_TRY(keep(cursor->key(), cursor->meta()));
+  }
+  STELE_TRY(cursor->status());
+  selection->more = cursor->Valid();
+  if (selection->more) {
+    STELE_TRY_ASSIGN(selection->count,
+                     source.Count(interval.From(cursor->key()), CountedMax(keys_max)));
+  }
+  selection->count += static_cast<std::int64_t>(count);
   return absl::OkStatus();
 }
 
-// Puts the values that were selected by everything else in order, and cuts.
-absl::Status LoadSortedByValue(const KeySource& source, const RangeRequest& request,
-                               const Selection& selection, RangeResponse* response) {
-  KeyValues loaded;
-  absl::Status status = source.LoadAll(selection.found, &loaded);
-  if (!status.ok()) return status;
-  std::vector<mvccpb::KeyValue> kvs(std::make_move_iterator(loaded.begin()),
-                                    std::make_move_iterator(loaded.end()));
-  SortBy(request.sort_order(), &kvs,
-         [](const mvccpb::KeyValue& kv) { return std::string_view(kv.value()); });
-  response->set_more(CutToLimit(request, &kvs));
-  for (mvccpb::KeyValue& kv : kvs) {
-    if (request.keys_only()) kv.clear_value();
-    *response->add_kvs() = std::move(kv);
-  }
+// `key_bytes` is what a key counts against `left` besides its own bytes.
+absl::Status SelectSorted(const KeySource& source, const RangeRequest& request,
+                          std::size_t key_bytes, RangeBounds* left, Selection* selection) {
+  Ranking ranking(source, request, key_bytes, left);
+  STELE_TRY(
+      Walk(source, request, left->keys_max, selection,
+           [&](std::string_view key, const KeyMeta& meta) { return ranking.Add(key, meta); }));
+  STELE_TRY_ASSIGN(selection->found, ranking.Finish());
+  selection->more = ranking.has_cut();
   return absl::OkStatus();
 }
 
-absl::Status Load(const KeySource& source, const RangeRequest& request, const Selection& selection,
-                  RangeResponse* response) {
-  response->set_more(selection.more);
-  if (IsSortedByValue(request)) return LoadSortedByValue(source, request, selection, response);
-  if (!request.keys_only()) return source.LoadAll(selection.found, response->mutable_kvs());
-  for (const FoundKey& element : selection.found) {
-    FillKeyValue(element.key, element.meta, response->add_kvs());
+// In the order in which it is to be returned.
+absl::Status Select(const KeySource& source, const RangeRequest& request, RangeBounds* left,
+                    Selection* selection) {
+  STELE_TRY(CheckRange(request));
+  if (WantsSort(request)) {
+    return SelectSorted(source, request, RangeBounds::kKeyBytes, left, selection);
   }
+  return Walk(source, request, left->keys_max, selection,
+              [&](std::string_view key, const KeyMeta& meta) {
+                if (!left->Take(RangeBounds::kKeyBytes + key.size())) return BeyondBoundsError();
+                selection->found.emplace_back(std::string(key), meta);
+                return absl::OkStatus();
+              });
+}
+
+absl::Status Load(const SnapshotSource& source, const RangeRequest& request,
+                  const std::vector<FoundKey>& found, RangeBounds* left, KeyValues* kvs) {
+  // Each key becomes a message, which is then encoded.
+  for (const FoundKey& element : found) {
+    if (!left->Take(2 * (RangeBounds::kKeyBytes + element.key.size()))) return BeyondBoundsError();
+  }
+  if (!request.keys_only()) return LoadVersions(source.snapshot(), found, left, kvs);
+  for (const FoundKey& element : found) FillKeyValue(element.key, element.meta, kvs->Add());
   return absl::OkStatus();
 }
+
+}  // namespace
 
 absl::Status CheckRange(const RangeRequest& request) {
   if (request.key().empty()) return EmptyKeyError();
@@ -223,45 +157,57 @@ absl::Status CheckRange(const RangeRequest& request) {
   return absl::OkStatus();
 }
 
-}  // namespace
-
-absl::Status EvaluateRange(const KeySource& source, const RangeRequest& request,
-                           RangeResponse* response) {
-  absl::Status status = CheckRange(request);
-  if (!status.ok()) return status;
+absl::Status EvaluateRange(const SnapshotSource& source, const RangeRequest& request,
+                           RangeBounds* left, RangeResponse* response) {
   Selection selection;
-  status = Select(source, KeyInterval(request.key(), request.range_end()), request,
-                  RangeBounds::kAny, &selection);
-  if (!status.ok()) return status;
+  STELE_TRY(Select(source, request, left, &selection));
   response->set_count(selection.count);
-  return Load(source, request, selection, response);
+  response->set_more(selection.more);
+  return Load(source, request, selection.found, left, response->mutable_kvs());
 }
 
-absl::Status EncodeRange(const KeySource& source, const RangeRequest& request,
-                         const RangeBounds& bounds, std::string* out, Splices* splices) {
-  absl::Status status = CheckRange(request);
-  if (!status.ok()) return status;
-  if (IsSortedByValue(request)) {
-    if (bounds.keys_max != RangeBounds::kAny) return LargeAnswer();  // all values are read for it
-    RangeResponse response;
-    status = EvaluateRange(source, request, &response);
-    if (status.ok() && !response.AppendToString(out)) return LargeAnswer();
-    return status;
-  }
+absl::Status EncodeRange(const SnapshotSource& source, const RangeRequest& request,
+                         RangeBounds bounds, std::string* out, Splices* splices) {
   Selection selection;
-  status = Select(source, KeyInterval(request.key(), request.range_end()), request, bounds.keys_max,
-                  &selection);
-  if (!status.ok()) return status;
+  STELE_TRY(Select(source, request, &bounds, &selection));
   if (request.keys_only()) {
     for (const FoundKey& element : selection.found) {
+      if (!bounds.Take(2 * element.key.size())) return BeyondBoundsError();  // `out` doubles
       AppendKeyValue(element.key, element.meta, "", out);
     }
   } else {
-    status = source.EncodeAll(selection.found, bounds.bytes_max, out, splices);
-    if (!status.ok()) return status;
+    STELE_TRY(EncodeVersions(source.snapshot(), selection.found, bounds.bytes_max, source.memory(),
+                             out, splices));
   }
   AppendMoreAndCount(selection.more, selection.count, out);
   return absl::OkStatus();
+}
+
+absl::StatusOr<std::size_t> MeasureRange(const KeySource& source, const RangeRequest& request,
+                                         std::size_t most) {
+  std::size_t bytes = 0;
+  std::string wire;
+  const auto measure = [&](std::string_view key, const KeyMeta& meta) -> absl::Status {
+    mvccpb::KeyValue kv;
+    if (!request.keys_only()) STELE_TRY(source.Load(key, meta, &kv));
+    wire.clear();
+    AppendKeyValue(key, meta, kv.value(), &wire);
+    bytes += wire.size();
+    return bytes > most ? BeyondBoundsError() : absl::OkStatus();
+  };
+  Selection selection;
+  if (WantsSort(request) && request.limit() > 0) {
+    // The ranking must count only bytes that the response would have too.
+    const bool hides_values = request.sort_target() == RangeRequest::VALUE && request.keys_only();
+    RangeBounds left = {.bytes_max = hides_values ? RangeBounds::kAny : most + 1};
+    STELE_TRY(SelectSorted(source, request, /*key_bytes=*/0, &left, &selection));
+    for (const FoundKey& element : selection.found) STELE_TRY(measure(element.key, element.meta));
+  } else {
+    STELE_TRY(Walk(source, request, RangeBounds::kAny, &selection, measure));
+  }
+  wire.clear();
+  AppendMoreAndCount(selection.more, selection.count, &wire);
+  return bytes + wire.size();
 }
 
 bool EncodeRemembered(ReadMemory* memory, std::int64_t revision, const RangeRequest& request,
@@ -286,15 +232,17 @@ bool EncodeRemembered(ReadMemory* memory, std::int64_t revision, const RangeRequ
   return true;
 }
 
-absl::Status EvaluateRangePage(const KeySource& source, const RangeRequest& request,
+absl::Status EvaluateRangePage(const SnapshotSource& source, const RangeRequest& request,
                                std::int64_t keys_max, std::size_t bytes_max,
                                RangeResponse* response, bool* more) {
   *more = false;
   const KeyInterval interval(request.key(), request.range_end());
   if (interval.IsEmpty()) return absl::OkStatus();
-  if (interval.IsSingle()) return EvaluateRange(source, request, response);
+  RangeBounds any;
+  if (interval.IsSingle()) return EvaluateRange(source, request, &any, response);
   std::size_t bytes = 0;
   const std::unique_ptr<KeyCursor> cursor = source.Scan(interval);
+  const std::size_t batch_bytes_max = 4 * std::clamp<std::size_t>(bytes_max, 1 << 20, INT32_MAX);
   std::vector<FoundKey> batch;
   while (cursor->Valid()) {
     const auto found = static_cast<std::size_t>(response->kvs_size());
@@ -305,15 +253,20 @@ absl::Status EvaluateRangePage(const KeySource& source, const RangeRequest& requ
         found == 0 ? 1 : std::max<std::size_t>(1, (bytes_max - bytes) / (bytes / found));
     fit = std::min({fit, kPageBatchMax, static_cast<std::size_t>(keys_max) - found});
     batch.clear();
-    for (; cursor->Valid() && batch.size() < fit; cursor->Next()) {
-      batch.push_back({std::string(cursor->key()), cursor->meta()});
+    for (std::size_t keys = 0; cursor->Valid() && batch.size() < fit && keys <= bytes_max;
+         cursor->Next()) {
+      keys += batch.emplace_back(std::string(cursor->key()), cursor->meta()).key.size();
     }
-    if (request.keys_only()) {
-      for (const FoundKey& key : batch) FillKeyValue(key.key, key.meta, response->add_kvs());
-    } else {
-      absl::Status status = source.LoadAll(batch, response->mutable_kvs());
-      if (!status.ok()) return status;
+    // A batch that is much larger than a page is left for the next one.
+    RangeBounds left = {.bytes_max = batch.size() == 1 ? RangeBounds::kAny : batch_bytes_max};
+    const absl::Status status = Load(source, request, batch, &left, response->mutable_kvs());
+    if (absl::IsCancelled(status)) {
+      const auto whole = static_cast<int>(found);
+      response->mutable_kvs()->DeleteSubrange(whole, response->kvs_size() - whole);
+      *more = true;
+      break;
     }
+    STELE_TRY(status);
     for (auto i = static_cast<int>(found); i < response->kvs_size(); ++i) {
       bytes += response->kvs(i).ByteSizeLong();
     }

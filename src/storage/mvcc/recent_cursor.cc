@@ -7,11 +7,11 @@
 namespace stele::storage {
 
 absl::StatusOr<std::optional<KeyMeta>> FindSuperseded(const EngineSnapshot& snapshot,
-                                                      std::string_view key, std::int64_t revision) {
+                                                      std::string_view key, Revision last) {
   std::string engine_key;
   EncodeHistoryKey(key, Revision{0, 0}, &engine_key);
   const std::unique_ptr<Iterator> iterator = snapshot.NewIterator(Family::kHistory, engine_key);
-  EncodeHistoryKey(key, Revision{revision, kSubMax}, &engine_key);
+  EncodeHistoryKey(key, last, &engine_key);
   iterator->Seek(engine_key);
   if (!iterator->Valid()) {
     if (!iterator->status().ok()) return iterator->status();
@@ -29,11 +29,8 @@ absl::StatusOr<std::optional<KeyMeta>> FindSuperseded(const EngineSnapshot& snap
 }
 
 RecentCursor::RecentCursor(const EngineSnapshot& snapshot, std::unique_ptr<KeyCursor> latest,
-                           std::vector<std::string> deleted, std::int64_t revision)
-    : snapshot_(snapshot),
-      latest_(std::move(latest)),
-      deleted_(std::move(deleted)),
-      revision_(revision) {
+                           std::vector<std::string> deleted, Revision last)
+    : snapshot_(snapshot), latest_(std::move(latest)), deleted_(std::move(deleted)), last_(last) {
   Settle();
 }
 
@@ -50,9 +47,9 @@ void RecentCursor::Settle() {
     key_.assign(latest_->key());
     const bool was_deleted = has_deleted && deleted_[next_deleted_] == key_;
     if (was_deleted) ++next_deleted_;
-    if (latest_->meta().mod.main <= revision_) {
+    if (latest_->meta().mod <= last_) {
       meta_ = latest_->meta();
-    } else if (was_deleted || latest_->meta().create_revision <= revision_) {
+    } else if (was_deleted || latest_->meta().create_revision <= last_.main) {
       LookUp();
     }
     latest_->Next();
@@ -60,7 +57,7 @@ void RecentCursor::Settle() {
 }
 
 void RecentCursor::LookUp() {
-  const absl::StatusOr<std::optional<KeyMeta>> found = FindSuperseded(snapshot_, key_, revision_);
+  const absl::StatusOr<std::optional<KeyMeta>> found = FindSuperseded(snapshot_, key_, last_);
   status_ = found.status();
   if (found.ok()) meta_ = *found;
 }

@@ -15,19 +15,19 @@
 
 namespace stele::storage {
 
-// The version of `key` at `revision`; none if the key did not exist.
-// REQUIRES: the key's newest version, if it has one, is newer than `revision`
+// The version of `key` after the change `last`; none if the key did not exist.
+// REQUIRES: the key's newest version, if it has one, is newer than `last`
 absl::StatusOr<std::optional<KeyMeta>> FindSuperseded(const EngineSnapshot& snapshot,
-                                                      std::string_view key, std::int64_t revision);
+                                                      std::string_view key, Revision last);
 
 // A key that existed at the revision still exists, or has been deleted since. Only keys that have
 // changed since need a lookup.
 class RecentCursor : public KeyCursor {
  public:
   // `latest` scans an interval of the snapshot. `deleted` is sorted and unique, and includes every
-  // key of that interval that was deleted after `revision`.
+  // key of that interval that was deleted after the change `last`.
   RecentCursor(const EngineSnapshot& snapshot, std::unique_ptr<KeyCursor> latest,
-               std::vector<std::string> deleted, std::int64_t revision);
+               std::vector<std::string> deleted, Revision last);
 
   bool Valid() const override { return meta_.has_value() && status().ok(); }
   void Next() override { Settle(); }
@@ -42,7 +42,7 @@ class RecentCursor : public KeyCursor {
   const EngineSnapshot& snapshot_;
   const std::unique_ptr<KeyCursor> latest_;
   const std::vector<std::string> deleted_;
-  const std::int64_t revision_;
+  const Revision last_;
   std::size_t next_deleted_ = 0;
   std::string key_;
   std::optional<KeyMeta> meta_;

@@ -11,13 +11,15 @@ namespace stele::storage {
 namespace {
 
 constexpr std::int64_t kSmallLimit = 100;
+constexpr std::size_t kRangeBytesMax = 4096;  // the limits count only responses
 
 }  // namespace
 
 bool RepeatedLists::IsList(const etcdserverpb::RangeRequest& request) {
   const bool is_small = request.limit() > 0 && request.limit() < kSmallLimit;
-  return !request.range_end().empty() && request.revision() <= 0 && !request.count_only() &&
-         !is_small;
+  const bool is_long = request.key().size() + request.range_end().size() > kRangeBytesMax;
+  return !is_long && !request.range_end().empty() && request.revision() <= 0 &&
+         !request.count_only() && !is_small;
 }
 
 RepeatedLists::Found RepeatedLists::Find(const etcdserverpb::RangeRequest& request,

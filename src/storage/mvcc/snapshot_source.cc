@@ -20,11 +20,11 @@ struct HistoryHit {
 // Walks `kHistory` key by key and tells of each what it was at the revision.
 class HistoryWalk {
  public:
-  HistoryWalk(const EngineSnapshot& snapshot, const KeyInterval& interval, std::int64_t revision)
+  HistoryWalk(const EngineSnapshot& snapshot, const KeyInterval& interval, Revision last)
       : iterator_(snapshot.NewIterator(Family::kHistory, interval.unbounded()
                                                              ? std::string()
                                                              : HistoryLowerBound(interval.end()))),
-        revision_(revision) {
+        last_(last) {
     iterator_->Seek(HistoryLowerBound(interval.begin()));
     Settle();
   }
@@ -63,8 +63,8 @@ class HistoryWalk {
     if (!valid_) return;
     Revision revision;
     if (!DecodeHistoryKey(iterator_->key(), &key_, &revision)) return Fail();
-    if (revision.main > revision_) {
-      EncodeHistoryKey(key_, Revision{revision_, kSubMax}, &seek_key_);
+    if (revision > last_) {
+      EncodeHistoryKey(key_, last_, &seek_key_);
       iterator_->Seek(seek_key_);
       std::string found;
       if (!iterator_->Valid()) return;
@@ -86,7 +86,7 @@ class HistoryWalk {
   }
 
   const std::unique_ptr<Iterator> iterator_;
-  const std::int64_t revision_;
+  const Revision last_;
   bool valid_ = false;
   std::string key_;
   std::string seek_key_;
@@ -97,10 +97,8 @@ class HistoryWalk {
 // Merges the newest versions with the superseded ones.
 class HistoricalCursor : public KeyCursor {
  public:
-  HistoricalCursor(const LatestSource& latest, const KeyInterval& interval, std::int64_t revision)
-      : latest_(latest.Scan(interval)),
-        history_(latest.snapshot(), interval, revision),
-        revision_(revision) {
+  HistoricalCursor(const LatestSource& latest, const KeyInterval& interval, Revision last)
+      : latest_(latest.Scan(interval)), history_(latest.snapshot(), interval, last), last_(last) {
     Settle();
   }
 
@@ -120,7 +118,7 @@ class HistoricalCursor : public KeyCursor {
           latest_->Valid() && (!history_.Valid() || latest_->key() <= history_.key());
       const bool take_history =
           history_.Valid() && (!latest_->Valid() || history_.key() <= latest_->key());
-      if (take_latest && latest_->meta().mod.main <= revision_) {
+      if (take_latest && latest_->meta().mod <= last_) {
         Accept(latest_->key(), latest_->meta());
       } else if (take_history && history_.meta()) {
         Accept(history_.key(), *history_.meta());
@@ -139,7 +137,7 @@ class HistoricalCursor : public KeyCursor {
 
   const std::unique_ptr<KeyCursor> latest_;
   HistoryWalk history_;
-  const std::int64_t revision_;
+  const Revision last_;
   bool valid_ = false;
   std::string key_;
   KeyMeta meta_;
@@ -172,56 +170,29 @@ absl::StatusOr<std::int64_t> LatestSource::Count(const KeyInterval& interval,
   return CountKeys(*this, interval, revision_, most, &memory_->counts);
 }
 
-absl::Status LatestSource::Load(std::string_view key, const KeyMeta& meta,
-                                mvccpb::KeyValue* kv) const {
-  return LoadVersion(snapshot_, key, meta, kv);
-}
-
-absl::Status LatestSource::LoadAll(const std::vector<FoundKey>& found, KeyValues* kvs) const {
-  return LoadVersions(snapshot_, found, kvs);
-}
-
-absl::Status LatestSource::EncodeAll(const std::vector<FoundKey>& found, std::size_t bytes_max,
-                                     std::string* out, Splices* splices) const {
-  return EncodeVersions(snapshot_, found, bytes_max, memory_, out, splices);
-}
-
 absl::StatusOr<std::optional<KeyMeta>> HistoricalSource::Find(std::string_view key) const {
   absl::StatusOr<std::optional<KeyMeta>> latest = latest_.Find(key);
   if (!latest.ok()) return latest;
-  if (*latest && (*latest)->mod.main <= revision_) return latest;
+  if (*latest && (*latest)->mod <= last_) return latest;
 
-  return FindSuperseded(latest_.snapshot(), key, revision_);
+  return FindSuperseded(latest_.snapshot(), key, last_);
 }
 
 std::unique_ptr<KeyCursor> HistoricalSource::Scan(const KeyInterval& interval) const {
   std::optional<std::vector<std::string>> deleted;
   if (latest_.memory() != nullptr) {
-    deleted = latest_.memory()->counts.DeletedAfter(interval, revision_);
+    deleted = latest_.memory()->counts.DeletedAfter(interval,
+                                                    last_.main - (last_.sub == kSubMax ? 0 : 1));
   }
-  if (!deleted) return std::make_unique<HistoricalCursor>(latest_, interval, revision_);
+  if (!deleted) return std::make_unique<HistoricalCursor>(latest_, interval, last_);
   return std::make_unique<RecentCursor>(latest_.snapshot(), latest_.Scan(interval),
-                                        *std::move(deleted), revision_);
+                                        *std::move(deleted), last_);
 }
 
 absl::StatusOr<std::int64_t> HistoricalSource::Count(const KeyInterval& interval,
                                                      std::size_t most) const {
-  if (latest_.memory() == nullptr) return KeySource::Count(interval, most);
-  return CountKeys(*this, interval, revision_, most, &latest_.memory()->counts);
-}
-
-absl::Status HistoricalSource::Load(std::string_view key, const KeyMeta& meta,
-                                    mvccpb::KeyValue* kv) const {
-  return latest_.Load(key, meta, kv);
-}
-
-absl::Status HistoricalSource::LoadAll(const std::vector<FoundKey>& found, KeyValues* kvs) const {
-  return latest_.LoadAll(found, kvs);
-}
-
-absl::Status HistoricalSource::EncodeAll(const std::vector<FoundKey>& found, std::size_t bytes_max,
-                                         std::string* out, Splices* splices) const {
-  return latest_.EncodeAll(found, bytes_max, out, splices);
+  if (memory_ == nullptr || last_.sub != kSubMax) return KeySource::Count(interval, most);
+  return CountKeys(*this, interval, last_.main, most, &memory_->counts);
 }
 
 }  // namespace stele::storage

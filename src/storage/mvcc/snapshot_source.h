@@ -17,47 +17,55 @@
 
 namespace stele::storage {
 
-class LatestSource : public KeySource {
+// Its values are in the snapshot, whatever its revision.
+class SnapshotSource : public KeySource {
  public:
-  explicit LatestSource(const EngineSnapshot& snapshot) : snapshot_(snapshot) {}
-  // `revision` is the snapshot's.
-  LatestSource(const EngineSnapshot& snapshot, std::int64_t revision, ReadMemory* memory)
-      : snapshot_(snapshot), revision_(revision), memory_(memory) {}
-
-  absl::StatusOr<std::optional<KeyMeta>> Find(std::string_view key) const override;
-  std::unique_ptr<KeyCursor> Scan(const KeyInterval& interval) const override;
-  absl::StatusOr<std::int64_t> Count(const KeyInterval& interval, std::size_t most) const override;
-  absl::Status Load(std::string_view key, const KeyMeta& meta, mvccpb::KeyValue* kv) const override;
-  absl::Status LoadAll(const std::vector<FoundKey>& found, KeyValues* kvs) const override;
-  absl::Status EncodeAll(const std::vector<FoundKey>& found, std::size_t bytes_max,
-                         std::string* out, Splices* splices) const override;
-
+  absl::Status Load(std::string_view key, const KeyMeta& meta,
+                    mvccpb::KeyValue* kv) const override {
+    return LoadVersion(snapshot_, key, meta, kv);
+  }
   const EngineSnapshot& snapshot() const { return snapshot_; }
   ReadMemory* memory() const { return memory_; }
 
- private:
+ protected:
+  SnapshotSource(const EngineSnapshot& snapshot, ReadMemory* memory)
+      : snapshot_(snapshot), memory_(memory) {}
+
   const EngineSnapshot& snapshot_;
-  const std::int64_t revision_ = 0;
-  ReadMemory* const memory_ = nullptr;
+  ReadMemory* const memory_;
 };
 
-// REQUIRES: compact_revision <= revision <= current_revision of the snapshot
-class HistoricalSource : public KeySource {
+class LatestSource : public SnapshotSource {
  public:
-  HistoricalSource(LatestSource latest, std::int64_t revision)
-      : latest_(std::move(latest)), revision_(revision) {}
+  explicit LatestSource(const EngineSnapshot& snapshot) : SnapshotSource(snapshot, nullptr) {}
+  // `revision` is the snapshot's.
+  LatestSource(const EngineSnapshot& snapshot, std::int64_t revision, ReadMemory* memory)
+      : SnapshotSource(snapshot, memory), revision_(revision) {}
 
   absl::StatusOr<std::optional<KeyMeta>> Find(std::string_view key) const override;
   std::unique_ptr<KeyCursor> Scan(const KeyInterval& interval) const override;
   absl::StatusOr<std::int64_t> Count(const KeyInterval& interval, std::size_t most) const override;
-  absl::Status Load(std::string_view key, const KeyMeta& meta, mvccpb::KeyValue* kv) const override;
-  absl::Status LoadAll(const std::vector<FoundKey>& found, KeyValues* kvs) const override;
-  absl::Status EncodeAll(const std::vector<FoundKey>& found, std::size_t bytes_max,
-                         std::string* out, Splices* splices) const override;
+
+ private:
+  const std::int64_t revision_ = 0;
+};
+
+// REQUIRES: compact_revision <= revision <= current_revision of the snapshot
+class HistoricalSource : public SnapshotSource {
+ public:
+  HistoricalSource(const LatestSource& latest, std::int64_t revision)
+      : HistoricalSource(latest, Revision{revision, kSubMax}) {}
+  // The keys after the change `last`, which may be in the middle of its revision.
+  HistoricalSource(const LatestSource& latest, Revision last)
+      : SnapshotSource(latest), latest_(latest), last_(last) {}
+
+  absl::StatusOr<std::optional<KeyMeta>> Find(std::string_view key) const override;
+  std::unique_ptr<KeyCursor> Scan(const KeyInterval& interval) const override;
+  absl::StatusOr<std::int64_t> Count(const KeyInterval& interval, std::size_t most) const override;
 
  private:
   const LatestSource latest_;
-  const std::int64_t revision_;
+  const Revision last_;
 };
 
 }  // namespace stele::storage

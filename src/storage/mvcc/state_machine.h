@@ -74,7 +74,10 @@ struct RevisionPart {
   std::optional<std::uint32_t> next_sub;  // where the next part begins; none after the last part
 };
 
-// The answer to the command with this request id. Headers inside hold only the revision.
+struct ResponseReads;
+
+// The answer to the command with this request id. Headers inside hold only the revision. Apply
+// leaves out the results of ranges and the previous key-values; response_reads.h adds them.
 struct CommandResult {
   std::uint64_t request_id = 0;
   absl::Status status;        // code and exact text as on the wire
@@ -85,6 +88,7 @@ struct CommandResult {
                etcdserverpb::LeaseGrantResponse, etcdserverpb::LeaseRevokeResponse,
                etcdserverpb::AlarmResponse>
       response;
+  std::shared_ptr<ResponseReads> reads = nullptr;  // null: the response is complete
 };
 
 // What the lease keeper must know; facts only, no deadlines.
@@ -184,6 +188,13 @@ class ReadView {
   // Fills everything but the header's ids. Errors carry the wire's code and text.
   virtual absl::Status Range(const etcdserverpb::RangeRequest& request,
                              etcdserverpb::RangeResponse* response) const = 0;
+  // The same without the header, and cancelled once `left` is used up. A change `last` replaces the
+  // request's revision. REQUIRES: `last` is none, or from the ResponseReads of this view
+  virtual absl::Status RangeWithin(const etcdserverpb::RangeRequest& request, Revision /*last*/,
+                                   RangeBounds* /*left*/,
+                                   etcdserverpb::RangeResponse* response) const {
+    return Range(request, response);
+  }
   // Appends the same answer but its header to `out`, in its wire form. Cancelled if it exceeds the
   // bounds; then `out` holds anything.
   virtual absl::Status EncodeRange(const etcdserverpb::RangeRequest& request,
@@ -214,8 +225,8 @@ class ReadView {
                                  etcdserverpb::RangeResponse* /*response*/, bool* /*more*/) const {
     return absl::UnimplementedError("this view has no pages");
   }
-  // A transaction without writes.
-  virtual absl::Status ReadOnlyTxn(const etcdserverpb::TxnRequest& request,
+  // A transaction without writes. Cancelled if it exceeds the bounds.
+  virtual absl::Status ReadOnlyTxn(const etcdserverpb::TxnRequest& request, RangeBounds bounds,
                                    etcdserverpb::TxnResponse* response) const = 0;
 
   // Events of keys in [key, range_end) (range_end as in the API) with revision >= from, whole
@@ -273,7 +284,8 @@ class ReadView {
   virtual std::vector<std::string> LeaseKeys(std::int64_t id) const = 0;  // sorted
   virtual std::vector<stelepb::MemberRecord> Members() const = 0;         // by id
   // The first keys of LeaseKeys that are not less than `from`.
-  virtual absl::StatusOr<KeyPage> LeaseKeyPage(std::int64_t id, std::string_view /*from*/) const {
+  virtual absl::StatusOr<KeyPage> LeaseKeyPage(std::int64_t id, std::string_view /*from*/,
+                                               std::size_t /*bytes_max*/ = KeyPage::kBytes) const {
     return KeyPage{.keys = LeaseKeys(id), .next = std::nullopt};
   }
   // Ids that were members once and never will be again, ascending.
@@ -340,8 +352,8 @@ struct StateMachineOptions {
   KeyCountLimits key_counts = {};
   EmptySpanLimits empty_spans = {};
   RepeatedListLimits repeated_lists = {};
-  // Memory that the deletions of one command may use before they are written to the engine in
-  // parts. Affects neither results nor the stored bytes.
+  // Memory that the deletions and kept values of one command may use before they are written to the
+  // engine in parts. Affects neither results nor the stored bytes.
   std::size_t spill_bytes = std::size_t{16} << 20;
 };
 
@@ -367,7 +379,7 @@ class StateMachine {
   // also carries applied index, term and revisions. A non-ok status means that the engine failed
   // and the process must stop.
   virtual absl::Status Apply(const std::vector<raft::Entry>& entries, ApplyOutput* output) = 0;
-  // The same, but stops early once `output` holds many deletions or unpacked values, so that memory
+  // The same, but stops early once `output` holds many changes or unpacked values, so that memory
   // does not grow with the number of entries. Applies at least one; `output->applied_index` is the
   // last.
   virtual absl::Status ApplyPrefix(std::span<const raft::Entry> entries, ApplyOutput* output) = 0;

@@ -172,13 +172,11 @@ class ValueCopies {
   std::size_t bytes_ = 0;
 };
 
-absl::Status LargeResponse() { return absl::CancelledError("a large answer"); }
-
 absl::Status EncodeFew(const EngineSnapshot& snapshot, const std::vector<FoundKey>& found,
                        std::size_t bytes_max, ReadMemory* memory, std::string* out) {
   const std::size_t before = out->size();
   for (const FoundKey& each : found) {
-    if (out->size() - before > bytes_max) return LargeResponse();
+    if (out->size() - before > bytes_max) return BeyondBoundsError();
     if (const std::shared_ptr<const std::string> value = memory->values.Find(each.meta.mod)) {
       AppendKeyValue(each.key, each.meta, *value, out);
       continue;
@@ -211,14 +209,17 @@ absl::Status LoadVersion(const EngineSnapshot& snapshot, std::string_view key, c
 }
 
 absl::Status LoadVersions(const EngineSnapshot& snapshot, const std::vector<FoundKey>& found,
-                          KeyValues* kvs) {
+                          RangeBounds* left, KeyValues* kvs) {
   const int first = kvs->size();
   kvs->Reserve(first + static_cast<int>(found.size()));
   for (const FoundKey& each : found) FillKeyValue(each.key, each.meta, kvs->Add());
-  return ReadValues(snapshot, found, [&](std::size_t i, std::string_view value, const Owner&) {
-    kvs->Mutable(first + static_cast<int>(i))->set_value(value.data(), value.size());
-    return true;
-  });
+  bool fits = true;
+  STELE_TRY(ReadValues(snapshot, found, [&](std::size_t i, std::string_view value, const Owner&) {
+    fits = left->Take(2 * value.size());
+    if (fits) kvs->Mutable(first + static_cast<int>(i))->set_value(value.data(), value.size());
+    return fits;
+  }));
+  return fits ? absl::OkStatus() : BeyondBoundsError();
 }
 
 absl::Status EncodeVersions(const EngineSnapshot& snapshot, const std::vector<FoundKey>& found,
@@ -236,6 +237,7 @@ absl::Status EncodeVersions(const EngineSnapshot& snapshot, const std::vector<Fo
   const auto known = std::make_shared<const std::vector<WrittenValues::Version>>(
       memory == nullptr ? std::vector<WrittenValues::Version>() : memory->written.FindAll(found));
   std::vector<Owner> owners = {spliced_copies, known};
+  const std::size_t values_max = std::min<std::size_t>(bytes_max, INT32_MAX);  // of any message
   std::size_t bytes = 0;
   for (std::size_t i = 0; i < known->size(); ++i) {
     if ((*known)[i] != nullptr) values[i] = (*known)[i]->value();
@@ -251,22 +253,19 @@ absl::Status EncodeVersions(const EngineSnapshot& snapshot, const std::vector<Fo
         }
         values[i] = value;
         bytes += value.size();
-        return bytes <= bytes_max;
+        return bytes <= values_max;
       },
       *known);
   if (!status.ok()) return status;
-  if (bytes > bytes_max) return LargeResponse();
+  if (bytes > values_max) return BeyondBoundsError();
 
   constexpr std::size_t kNumbersBytes = 48;  // an estimate of a version's tags and numbers
   std::size_t size = out->size();
   for (std::size_t i = 0; i < found.size(); ++i) {
     size += found[i].key.size() + kNumbersBytes + (is_spliced(values[i]) ? 0 : values[i].size());
   }
-  // Below the largest message, the bound of a large response is one of memory, and what is not
-  // spliced is held a second time for a moment.
-  if (splices != nullptr && bytes_max < INT32_MAX && bytes + size / 2 > bytes_max) {
-    return LargeResponse();
-  }
+  // What is not spliced is held a second time for a moment.
+  if (splices != nullptr && bytes + size > bytes_max) return BeyondBoundsError();
   out->reserve(size);
   for (std::size_t i = 0; i < found.size(); ++i) {
     AppendKeyValue(found[i].key, found[i].meta, values[i], out,

@@ -16,11 +16,13 @@ namespace stele::storage {
 absl::Status LoadVersion(const EngineSnapshot& snapshot, std::string_view key, const KeyMeta& meta,
                          mvccpb::KeyValue* kv);
 
-// Appends the versions in the order of `found`.
+// Appends the versions in the order of `found`. Each value counts twice against `left`, because the
+// message will be encoded. kCancelled: some values are missing.
 absl::Status LoadVersions(const EngineSnapshot& snapshot, const std::vector<FoundKey>& found,
-                          KeyValues* kvs);
+                          RangeBounds* left, KeyValues* kvs);
 
-// See KeySource::EncodeAll. `memory` may be null.
+// The same in the wire form of RangeResponse.kvs. kCancelled once the values take more than
+// `bytes_max`. Large values may go to `splices`, which is empty or null. `memory` may be null.
 absl::Status EncodeVersions(const EngineSnapshot& snapshot, const std::vector<FoundKey>& found,
                             std::size_t bytes_max, ReadMemory* memory, std::string* out,
                             Splices* splices);

@@ -27,6 +27,7 @@ stele_library(stele_store
     ../mvcc/meta_keys.cc
     ../mvcc/pending_writes.cc
     ../mvcc/range.cc
+    ../mvcc/ranking.cc
     ../mvcc/recent_cursor.cc
     ../mvcc/record_codec.cc
     ../mvcc/repeated_lists.cc
@@ -56,6 +57,7 @@ stele_library(stele_store
     history.cc
     packed_txn.cc
     refound.cc
+    response_reads.cc
     snapshot_view.cc
     space_use.cc
     state_digest.cc

@@ -46,7 +46,7 @@ absl::Status RefusedByAuth(const ApplyPass& pass, const stelepb::Command& comman
   const std::shared_ptr<const AuthState>& auth = pass.auth.state();
   if (!auth->enabled()) return absl::OkStatus();
   return CheckCommand(*auth, command, [&pass](std::int64_t lease, std::string_view from) {
-    return pass.writes.LeaseKeyPage(lease, from);
+    return pass.writes.LeaseKeyPage(lease, from, kCheckedKeyBytes);
   });
 }
 

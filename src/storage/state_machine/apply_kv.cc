@@ -8,6 +8,7 @@
 #include "src/storage/mutation.h"
 #include "src/storage/mvcc/errors.h"
 #include "src/storage/state_machine/apply_pass.h"
+#include "src/storage/state_machine/response_reads.h"
 
 namespace stele::storage {
 
@@ -58,7 +59,21 @@ absl::StatusOr<std::vector<DoomedKey>> FindDoomed(const PendingWrites& writes,
   return doomed;
 }
 
+void NotePrevious(ApplyPass& pass, Revision last, const std::string& key,
+                  const std::string& range_end) {
+  etcdserverpb::RangeRequest request;
+  request.set_key(key);
+  request.set_range_end(range_end);
+  NoteRead(pass, last, std::move(request));
+}
+
 }  // namespace
+
+void NoteRead(ApplyPass& pass, Revision last, etcdserverpb::RangeRequest request) {
+  std::shared_ptr<ResponseReads>& reads = pass.result->reads;
+  if (reads == nullptr) reads = std::make_shared<ResponseReads>();
+  reads->reads.push_back({pass.operation, last, std::move(request)});
+}
 
 bool IsEngineFailure(const absl::Status& status) {
   return status.code() == absl::StatusCode::kDataLoss ||
@@ -75,36 +90,38 @@ absl::Status ApplyPut(ApplyPass& pass, PutPlace place, etcdserverpb::PutRequest*
   absl::Status checked = CheckPut(pass, place, before->has_value(), *request);
   if (!checked.ok()) return checked;
 
-  mvccpb::KeyValue before_kv;
-  if (*before && (request->prev_kv() || request->ignore_value())) {
+  if (*before && request->prev_kv())
+    NotePrevious(pass, pass.writes.LastChange(), request->key(), "");
+  std::string value = std::move(*request->mutable_value());
+  if (request->ignore_value()) {
+    mvccpb::KeyValue before_kv;
     absl::Status loaded = pass.writes.Load(request->key(), **before, &before_kv);
     if (!loaded.ok()) return loaded;
+    value = std::move(*before_kv.mutable_value());
   }
-  if (*before && request->prev_kv()) *response->mutable_prev_kv() = before_kv;
-  std::string value;
-  value.swap(request->ignore_value() ? *before_kv.mutable_value() : *request->mutable_value());
+  // Unlike the entry's own values, those that it keeps can add up to the whole store.
+  const std::size_t kept_bytes = request->ignore_value() ? ChangeBytes(request->key(), value) : 0;
   const std::int64_t lease = request->ignore_lease() ? (*before)->lease : request->lease();
   checked = pass.quotas.NoteChange(pass.writes, request->key(), *before, value.size());
   if (!checked.ok()) return checked;
   pass.writes.Put(request->key(), std::move(value), lease, *before);
   response->mutable_header()->set_revision(pass.writes.RevisionNow());
-  return absl::OkStatus();
+  return pass.writes.Grow(kept_bytes);
 }
 
 absl::Status ApplyDeleteRange(ApplyPass& pass, const etcdserverpb::DeleteRangeRequest& request,
                               etcdserverpb::DeleteRangeResponse* response) {
   ++pass.output.counts.deletes;
   if (request.key().empty()) return EmptyKeyError();
+  if (request.prev_kv()) {
+    NotePrevious(pass, pass.writes.LastChange(), request.key(), request.range_end());
+  }
   std::optional<KeyInterval> rest(std::in_place, request.key(), request.range_end());
   while (rest) {
     const KeyInterval interval = *std::exchange(rest, std::nullopt);
     absl::StatusOr<std::vector<DoomedKey>> doomed = FindDoomed(pass.writes, interval, &rest);
     if (!doomed.ok()) return doomed.status();
     for (const DoomedKey& key : *doomed) {
-      if (request.prev_kv()) {
-        absl::Status loaded = pass.writes.Load(key.key, key.meta, response->add_prev_kvs());
-        if (!loaded.ok()) return loaded;
-      }
       absl::Status deleted = pass.quotas.NoteChange(pass.writes, key.key, key.meta, std::nullopt);
       if (deleted.ok()) deleted = pass.writes.Delete(key.key, key.meta);
       if (!deleted.ok()) return deleted;

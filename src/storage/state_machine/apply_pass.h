@@ -37,7 +37,12 @@ struct ApplyPass {
   WriteBatch& batch;
   ApplyOutput& output;
   ApplyRule apply_rule = ApplyRule::kFirst;  // the command's
+  CommandResult* result = nullptr;           // the command's
+  std::uint32_t operation = 0;               // see ResponseReads::Read
 };
+
+// Notes that the response of the running operation has these keys, as they were after `last`.
+void NoteRead(ApplyPass& pass, Revision last, etcdserverpb::RangeRequest request);
 
 // A status is the command's answer, or the engine's failure (IsEngineFailure), which ends the
 // process. Answers with an error leave no draft behind only after writes.Drop().

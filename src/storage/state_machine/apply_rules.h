@@ -36,6 +36,11 @@ enum class ApplyRule : std::uint32_t {
 // What this program announces.
 inline constexpr auto kNewestApplyRule = ApplyRule::kSafeDefaults;
 
+// Whether a transaction fails if its ranges return more than 64 MiB together.
+inline bool MeasuresRanges(ApplyRule rule) {
+  return rule >= ApplyRule::kAnswersBounded && rule < ApplyRule::kSafeDefaults;
+}
+
 // The newest rule that the cluster may use. Rules up to 4 need no finalization.
 inline ApplyRule AllowedApplyRule(const ReadView& view) {
   return std::max(ApplyRule::kSettings, static_cast<ApplyRule>(view.finalized_rule()));

@@ -1,6 +1,7 @@
 // Txn.
 #include <cstddef>
 
+#include "src/base/status_macros.h"
 #include "src/raft/check.h"
 #include "src/storage/mutation.h"
 #include "src/storage/mvcc/errors.h"
@@ -8,14 +9,14 @@
 #include "src/storage/mvcc/snapshot_source.h"
 #include "src/storage/state_machine/apply_pass.h"
 #include "src/storage/state_machine/apply_rules.h"
+#include "src/storage/state_machine/response_reads.h"
 #include "src/storage/state_machine/txn.h"
 
 namespace stele::storage {
 
 namespace {
 
-// A few bytes can ask for all keys a hundred times, and every member makes the whole answer. No
-// flag: all members must judge alike.
+// See MeasuresRanges. No flag: all members must judge alike.
 constexpr std::size_t kAnswerBytesMax = std::size_t{64} << 20U;
 
 class PassTxnStore : public TxnStore {
@@ -37,28 +38,43 @@ class PassTxnStore : public TxnStore {
                                        : pass_.state.compact_revision;
     if (revision != 0 && revision < compacted) return CompactedError();
     response->mutable_header()->set_revision(RevisionNow());
-    // The pass began at the current revision: see StateMachine::Apply.
-    STELE_CHECK(revision <= 0 || pass_.writes.IsEmpty() || pass_.writes.HasDraft());
-    absl::Status status =
-        revision <= 0 ? EvaluateRange(pass_.writes, request, response)
-                      : EvaluateRange(HistoricalSource(LatestSource(pass_.writes.base()), revision),
-                                      request, response);
-    if (!status.ok()) return status;
-    answer_bytes_ += response->ByteSizeLong();
-    const bool is_too_large =
-        answer_bytes_ > kAnswerBytesMax && pass_.apply_rule >= ApplyRule::kAnswersBounded;
-    return is_too_large ? TxnAnswerTooLargeError() : status;
+    STELE_TRY(CheckRange(request));
+    if (MeasuresRanges(pass_.apply_rule)) STELE_TRY(Measure(request, *response));
+    NoteRead(pass_, revision > 0 ? Revision{revision, kSubMax} : pass_.writes.LastChange(),
+             request);
+    return Count(absl::OkStatus());
   }
   absl::Status Put(etcdserverpb::PutRequest* request,
                    etcdserverpb::PutResponse* response) override {
-    return ApplyPut(pass_, PutPlace::kInTxn, request, response);
+    return Count(ApplyPut(pass_, PutPlace::kInTxn, request, response));
   }
   absl::Status DeleteRange(const etcdserverpb::DeleteRangeRequest& request,
                            etcdserverpb::DeleteRangeResponse* response) override {
-    return ApplyDeleteRange(pass_, request, response);
+    return Count(ApplyDeleteRange(pass_, request, response));
   }
 
  private:
+  absl::Status Count(absl::Status outcome) {
+    ++pass_.operation;
+    return outcome;
+  }
+
+  absl::Status Measure(const etcdserverpb::RangeRequest& request,
+                       const etcdserverpb::RangeResponse& only_header) {
+    // The pass began at the current revision: see StateMachine::Apply.
+    const std::int64_t revision = request.revision();
+    STELE_CHECK(revision <= 0 || pass_.writes.IsEmpty() || pass_.writes.HasDraft());
+    const std::size_t most = kAnswerBytesMax - answer_bytes_;
+    const absl::StatusOr<std::size_t> bytes =
+        revision <= 0 ? MeasureRange(pass_.writes, request, most)
+                      : MeasureRange(HistoricalSource(LatestSource(pass_.writes.base()), revision),
+                                     request, most);
+    if (absl::IsCancelled(bytes.status())) return TxnAnswerTooLargeError();
+    if (!bytes.ok()) return bytes.status();
+    answer_bytes_ += only_header.ByteSizeLong() + *bytes;
+    return answer_bytes_ > kAnswerBytesMax ? TxnAnswerTooLargeError() : absl::OkStatus();
+  }
+
   ApplyPass& pass_;
   std::size_t answer_bytes_ = 0;  // of all ranges
 };
@@ -72,6 +88,12 @@ absl::Status ApplyTxn(ApplyPass& pass, etcdserverpb::TxnRequest* request,
   const std::uint64_t before = counts.puts + counts.deletes + counts.ranges;
   absl::Status status = RunTxn(store, request, response);
   if (counts.puts + counts.deletes + counts.ranges > before + 1) ++counts.txns;
+  // A read that sees the whole revision can use the counts of keys.
+  if (pass.result->reads != nullptr) {
+    for (ResponseReads::Read& read : pass.result->reads->reads) {
+      if (read.last == pass.writes.LastChange()) read.last.sub = kSubMax;
+    }
+  }
   return status;
 }
 

@@ -19,7 +19,23 @@ std::int64_t CostOfAll(const Operations& operations) {
   return cost;
 }
 
+std::size_t LongestKeyPut(const etcdserverpb::TxnRequest& request) {
+  std::size_t longest = 0;
+  for (const Operations* branch : {&request.success(), &request.failure()}) {
+    for (const etcdserverpb::RequestOp& operation : *branch) {
+      longest =
+          std::max(longest, operation.has_request_txn() ? LongestKeyPut(operation.request_txn())
+                                                        : operation.request_put().key().size());
+    }
+  }
+  return longest;
+}
+
 }  // namespace
+
+std::size_t LongestKeyPut(const stelepb::Command& command) {
+  return std::max(command.put().key().size(), LongestKeyPut(command.txn()));
+}
 
 std::int64_t CostOf(const etcdserverpb::PutRequest& request) {
   return kKeyCost + static_cast<std::int64_t>(request.key().size() + request.value().size());

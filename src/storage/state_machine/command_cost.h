@@ -2,6 +2,7 @@
 // for what surrounds them. Pure.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 
 #include "proto/command.pb.h"
@@ -16,6 +17,9 @@ std::int64_t CostOf(const etcdserverpb::PutRequest& request);
 std::int64_t CostOf(const etcdserverpb::TxnRequest& request);
 // 0: it makes nothing larger.
 std::int64_t CostOf(const stelepb::Command& command);
+
+// The length of the longest key that it may put, in any branch.
+std::size_t LongestKeyPut(const stelepb::Command& command);
 
 // Whether it changes keys, leases or history.
 inline bool ChangesData(const stelepb::Command& command) {

@@ -53,10 +53,25 @@ class SnapshotView : public ReadView {
 
   absl::Status Range(const etcdserverpb::RangeRequest& request,
                      etcdserverpb::RangeResponse* response) const override {
-    return Read(request.revision(), [&](const KeySource& source) {
-      response->mutable_header()->set_revision(state_.current_revision);
-      return EvaluateRange(source, request, response);
-    });
+    RangeBounds any;
+    return RangeWithHeader(request, &any, response);
+  }
+  absl::Status RangeWithHeader(const etcdserverpb::RangeRequest& request, RangeBounds* left,
+                               etcdserverpb::RangeResponse* response) const {
+    response->mutable_header()->set_revision(state_.current_revision);
+    return RangeWithin(request, {}, left, response);
+  }
+
+  absl::Status RangeWithin(const etcdserverpb::RangeRequest& request, Revision last,
+                           RangeBounds* left,
+                           etcdserverpb::RangeResponse* response) const override {
+    const auto evaluate = [&](const SnapshotSource& source) {
+      return EvaluateRange(source, request, left, response);
+    };
+    if (last.IsNone()) return Read(request.revision(), evaluate);
+    STELE_CHECK(last.main <= state_.current_revision);
+    if (last == Revision{state_.current_revision, kSubMax}) return evaluate(latest_);
+    return evaluate(HistoricalSource(latest_, last));
   }
 
   absl::Status EncodeRange(const etcdserverpb::RangeRequest& request, const RangeBounds& bounds,
@@ -77,7 +92,7 @@ class SnapshotView : public ReadView {
       return absl::OkStatus();
     }
     const std::size_t before = out->size();
-    absl::Status status = Read(request.revision(), [&](const KeySource& source) {
+    absl::Status status = Read(request.revision(), [&](const SnapshotSource& source) {
       return storage::EncodeRange(source, request, bounds, out, splices);
     });
     if (list.ticket != 0) {
@@ -99,12 +114,12 @@ class SnapshotView : public ReadView {
   absl::Status RangePage(const etcdserverpb::RangeRequest& request, std::int64_t keys_max,
                          std::size_t bytes_max, etcdserverpb::RangeResponse* response,
                          bool* more) const override {
-    return Read(request.revision(), [&](const KeySource& source) {
+    return Read(request.revision(), [&](const SnapshotSource& source) {
       return EvaluateRangePage(source, request, keys_max, bytes_max, response, more);
     });
   }
 
-  absl::Status ReadOnlyTxn(const etcdserverpb::TxnRequest& request,
+  absl::Status ReadOnlyTxn(const etcdserverpb::TxnRequest& request, RangeBounds bounds,
                            etcdserverpb::TxnResponse* response) const override;
 
   absl::Status ReadEvents(std::string_view key, std::string_view range_end, std::int64_t from,
@@ -160,8 +175,9 @@ class SnapshotView : public ReadView {
   std::vector<std::string> LeaseKeys(std::int64_t id) const override {
     return ValueOrStop(AttachedKeys(*snapshot_, id));
   }
-  absl::StatusOr<KeyPage> LeaseKeyPage(std::int64_t id, std::string_view from) const override {
-    return AttachedKeyPage(*snapshot_, id, from);
+  absl::StatusOr<KeyPage> LeaseKeyPage(std::int64_t id, std::string_view from,
+                                       std::size_t bytes_max) const override {
+    return AttachedKeyPage(*snapshot_, id, from, bytes_max);
   }
   std::vector<stelepb::MemberRecord> Members() const override {
     return ValueOrStop(ReadMembers(*snapshot_));
@@ -223,7 +239,7 @@ class SnapshotView : public ReadView {
 
 class ViewTxnStore : public TxnStore {
  public:
-  explicit ViewTxnStore(const SnapshotView& view) : view_(view) {}
+  ViewTxnStore(const SnapshotView& view, RangeBounds bounds) : view_(view), left_(bounds) {}
 
   const KeySource& Latest() const override { return view_.latest(); }
   std::int64_t RevisionNow() const override { return view_.current_revision(); }
@@ -232,7 +248,7 @@ class ViewTxnStore : public TxnStore {
     if (request.revision() < 0 && request.revision() < view_.compact_revision()) {
       return CompactedError();
     }
-    return view_.Range(request, response);
+    return view_.RangeWithHeader(request, &left_, response);
   }
   absl::Status Put(etcdserverpb::PutRequest* /*request*/,
                    etcdserverpb::PutResponse* /*response*/) override {
@@ -248,6 +264,7 @@ class ViewTxnStore : public TxnStore {
     return absl::InternalError("a transaction with writes was run as read-only");
   }
   const SnapshotView& view_;
+  RangeBounds left_;
 };
 
 absl::StatusOr<std::uint32_t> SnapshotView::HashAll() const {
@@ -267,10 +284,10 @@ absl::StatusOr<std::uint32_t> SnapshotView::HashAll() const {
   return crc;
 }
 
-absl::Status SnapshotView::ReadOnlyTxn(const etcdserverpb::TxnRequest& request,
+absl::Status SnapshotView::ReadOnlyTxn(const etcdserverpb::TxnRequest& request, RangeBounds bounds,
                                        etcdserverpb::TxnResponse* response) const {
   if (!IsReadable()) return NotServingError();
-  ViewTxnStore store(*this);
+  ViewTxnStore store(*this, bounds);
   etcdserverpb::TxnRequest taken_apart = request;
   absl::Status status = RunTxn(store, &taken_apart, response);
   response->mutable_header()->set_revision(state_.current_revision);

@@ -63,11 +63,11 @@ ApplyRule FinalizedBy(const stelepb::Command& command, const StoredState& state,
   return std::min(static_cast<ApplyRule>(rule), kNewestApplyRule);
 }
 
-std::size_t DeletionBytesOf(std::span<const EventBatch> batches) {
+std::size_t ChangeBytesOf(std::span<const EventBatch> batches) {
   std::size_t bytes = 0;
   for (const EventBatch& batch : batches) {
     for (const Event& event : batch.events) {
-      if (event.type == mvccpb::Event::DELETE) bytes += DeletionBytes(event.kv->key());
+      bytes += ChangeBytes(event.kv->key(), event.kv->value());
     }
   }
   return bytes;
@@ -175,9 +175,11 @@ absl::Status Store::ApplyEntries(std::span<const raft::Entry> entries, std::size
       BeginPass(output);
     }
     const std::size_t events_before = output->events.size();
-    absl::Status status = ApplyEntry(entry, output, &grown_bytes);
+    std::size_t unpacked_bytes = 0;
+    absl::Status status = ApplyEntry(entry, output, &unpacked_bytes);
     if (!status.ok()) return status;
-    grown_bytes += DeletionBytesOf(std::span(output->events).subspan(events_before));
+    grown_bytes +=
+        std::max(unpacked_bytes, ChangeBytesOf(std::span(output->events).subspan(events_before)));
     if (writes_->has_spilled()) {
       output->spilled = true;
       grown_bytes += options_.spill_bytes + 1;  // its result need not wait for more entries
@@ -233,6 +235,8 @@ absl::Status Store::CommitPass() {
     memory_->lists.Record(events, state_.current_revision);
   }
   Publish();
+  for (const std::shared_ptr<ResponseReads>& reads : pass_reads_) reads->view = View();
+  pass_reads_.clear();
   return absl::OkStatus();
 }
 
@@ -304,7 +308,8 @@ absl::Status Store::ApplyEntry(const raft::Entry& entry, ApplyOutput* output,
 absl::Status Store::ApplyCommandEntry(const raft::EntryId& id, stelepb::Command* command,
                                       ApplyOutput* output, int* answer_code) {
   // History is read from the pass's snapshot, so that has to reach up to the current revision.
-  if ((command->has_txn() && !writes_->IsEmpty() && HasRangeAtRevision(command->txn())) ||
+  if ((command->has_txn() && MeasuresRanges(static_cast<ApplyRule>(command->apply_rule())) &&
+       !writes_->IsEmpty() && HasRangeAtRevision(command->txn())) ||
       (command->has_follow() && ReadsStoredState(command->follow()))) {
     absl::Status committed = CommitPass();
     if (!committed.ok()) return committed;
@@ -356,6 +361,8 @@ absl::Status Store::ApplyCommandEntry(const raft::EntryId& id, stelepb::Command*
         }
       },
       result.response);
+  if (!result.status.ok()) result.reads = nullptr;
+  if (result.reads != nullptr) pass_reads_.push_back(result.reads);
   if (result.request_id != 0) output->results.push_back(std::move(result));
   return absl::OkStatus();
 }
@@ -405,6 +412,7 @@ absl::Status Store::ApplyCommand(const raft::EntryId& id, stelepb::Command* comm
                                  ApplyOutput* output, CommandResult* result) {
   ApplyPass pass = MakePass(output);
   pass.apply_rule = static_cast<ApplyRule>(command->apply_rule());
+  pass.result = result;
   switch (command->operation_case()) {
     case stelepb::Command::kPut:
       return ApplyPut(pass, PutPlace::kAlone, command->mutable_put(),

@@ -12,6 +12,7 @@
 #include "src/storage/mvcc/read_memory.h"
 #include "src/storage/mvcc/state_machine.h"
 #include "src/storage/state_machine/apply_pass.h"
+#include "src/storage/state_machine/response_reads.h"
 #include "src/storage/state_machine/stored_state.h"
 #include "src/storage/tables/lease_table.h"
 #include "src/storage/tables/setting_table.h"
@@ -39,7 +40,7 @@ class Store : public StateMachine {
   absl::StatusOr<raft::EntryId> DurableApplied() const override;
 
  private:
-  // Stops after the entry with which the deletions in `output` and the unpacked transactions exceed
+  // Stops after the entry with which the changes in `output` and the unpacked transactions exceed
   // `grown_bytes_max`. Both can be much larger than their entries.
   absl::Status ApplyEntries(std::span<const raft::Entry> entries, std::size_t grown_bytes_max,
                             ApplyOutput* output);
@@ -90,7 +91,8 @@ class Store : public StateMachine {
   QuotaTable quotas_{&memory_->written};
   std::string quota_counts_;  // that the current entry has changed, for the digest
   std::unique_ptr<WriteBatch> batch_;
-  std::unique_ptr<PendingWrites> writes_;  // null outside Apply
+  std::unique_ptr<PendingWrites> writes_;                   // null outside Apply
+  std::vector<std::shared_ptr<ResponseReads>> pass_reads_;  // they get the view that ends the pass
 
   mutable std::mutex view_mutex_;
   std::shared_ptr<const ReadView> view_;  // guarded by view_mutex_

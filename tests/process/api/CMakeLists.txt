@@ -2,6 +2,8 @@
 stele_process_test(stele_lease_test TIMEOUT 120 SERIAL SOURCES lease_test.cc)
 
 stele_python_test(stele_alarm_test alarm_test.py TIMEOUT 120)
+stele_python_test(stele_bounded_memory_test bounded_memory_test.py TIMEOUT 1800 WEIGHT 4
+  SHORT_SCALE 0.3)
 stele_python_test(stele_gateway_compare_test gateway_compare.py TIMEOUT 180)
 stele_python_test(stele_gateway_uses_test gateway_uses_test.py TIMEOUT 180)
 stele_python_test(stele_gateway_websocket_test websocket_test.py TIMEOUT 180)

@@ -150,7 +150,12 @@ TEST(NatureTest, OnlyRangesAreReadOnlyAndAllMustBeSerializable) {  // behaviour 
   txn.add_failure()->mutable_request_range();
   EXPECT_TRUE(NatureOf(txn).read_only);
   EXPECT_FALSE(NatureOf(txn).serializable);
-  txn.add_failure()->mutable_request_txn();
+  txn.clear_failure();
+  pb::TxnRequest* const nested = txn.add_failure()->mutable_request_txn();
+  nested->add_success()->mutable_request_range()->set_serializable(true);
+  EXPECT_TRUE(NatureOf(txn).read_only);
+  EXPECT_FALSE(NatureOf(txn).serializable);
+  nested->add_failure()->mutable_request_put();
   EXPECT_FALSE(NatureOf(txn).read_only);
 }
 

@@ -99,7 +99,7 @@ TEST(MemoryBudgetTest, WithoutALimitTheDefaultsApply) {
 TEST(MemoryBudgetTest, FollowsTheLimitUnlessAFlagIsGiven) {
   EXPECT_EQ(PlanMemory(0, 0, 8192 * kMiB).cache_bytes(), 216 * kMiB);
   EXPECT_EQ(PlanMemory(0, 0, 256 * kMiB).cache_bytes(), 64 * kMiB);
-  EXPECT_EQ(PlanMemory(0, 0, 256 * kMiB).large_response_bytes, 96 * kMiB);
+  EXPECT_EQ(PlanMemory(0, 0, 256 * kMiB).large_response_bytes, 64 * kMiB);
   EXPECT_EQ(PlanMemory(0, 0, kMiB).cache_bytes(), kCacheBytesMin);
   EXPECT_LT(PlanMemory(0, 0, kMiB).block_cache_bytes, kCacheBytesMin);
   const MemoryBudget given = PlanMemory(1024 * kMiB, kMiB, 256 * kMiB);
@@ -108,8 +108,16 @@ TEST(MemoryBudgetTest, FollowsTheLimitUnlessAFlagIsGiven) {
   EXPECT_EQ(given.large_response_bytes, kMiB);
 }
 
+TEST(MemoryBudgetTest, LongKeysEndWhenTheirFilesHaveUsedTheirShare) {
+  const MemoryBudget budget = PlanMemory(0, 0, 256 * kMiB);
+  EXPECT_EQ(budget.KeyBytesMax(2 * kMiB - 1), 65'536U);
+  EXPECT_EQ(budget.KeyBytesMax(2 * kMiB), 0U);
+}
+
 TEST(MemoryBudgetTest, GrowsWithTheMachine) {
   constexpr std::uint64_t kGiB = 1024 * kMiB;
+  EXPECT_EQ(PlanMemory(0, 0, std::nullopt, kGiB / 2).cache_bytes(), 128 * kMiB);
+  EXPECT_EQ(PlanMemory(0, 0, std::nullopt, kGiB / 2).read_bytes, 160 * kMiB);
   EXPECT_EQ(PlanMemory(0, 0, std::nullopt, 2 * kGiB).cache_bytes(), 216 * kMiB);
   EXPECT_EQ(PlanMemory(0, 0, std::nullopt, 16 * kGiB).cache_bytes(), 512 * kMiB);
   EXPECT_EQ(PlanMemory(0, 0, std::nullopt, 512 * kGiB).cache_bytes(), 2 * kGiB);

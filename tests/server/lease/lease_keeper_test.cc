@@ -30,7 +30,7 @@ class LeaseView final : public storage::ReadView {
                      etcdserverpb::RangeResponse*) const override {
     return absl::UnimplementedError("");
   }
-  absl::Status ReadOnlyTxn(const etcdserverpb::TxnRequest&,
+  absl::Status ReadOnlyTxn(const etcdserverpb::TxnRequest&, storage::RangeBounds /*bounds*/,
                            etcdserverpb::TxnResponse*) const override {
     return absl::UnimplementedError("");
   }
@@ -478,6 +478,17 @@ TEST_F(LeaseKeeperTest, ALeaderThatIsDeposedInAPauseHandsOverWhatIsLeft) {
   BecomeLeader(10);
   Follow(2);
   EXPECT_EQ(forwarder_.handovers.size(), 1U) << "no pause came before this one";
+}
+
+TEST_F(LeaseKeeperTest, ALeaderThatStopsLeavesItsClientsTheWholeTtl) {
+  BecomeLeader(4);
+  Grant(7, 10);
+  Pass(absl::Seconds(6));
+  keeper_.OnStopping();
+  keeper_.OnRoleChange(
+      {raft::Role::kFollower, raft::NodeId{2}, raft::Term{5}, /*is_planned=*/true});
+  Run();
+  EXPECT_THAT(forwarder_.handovers, IsEmpty());
 }
 
 TEST_F(LeaseKeeperTest, AHandoverShortensOnlyWhatWasNotPromisedSince) {

@@ -49,6 +49,25 @@ TEST_F(ProposalsTest, ResolvesTheOneWhoWaitsAndNobodyElse) {
   EXPECT_EQ(proposals_.waiting(), 0u);
 }
 
+TEST_F(ProposalsTest, RefusesAKeyThatIsTooLongForTheMemory) {
+  Proposals proposals({.key_bytes_max = [] { return 2000; }}, &clock_, 1);
+  proposals.set_submit(
+      [this](std::uint64_t id, const raft::Payload&) { submitted_.push_back(id); });
+  stelepb::Command command;
+  auto* const nested = command.mutable_txn()->add_failure()->mutable_request_txn();
+  nested->add_success()->mutable_request_range()->set_key(std::string(5000, 'r'));
+  auto* const put = nested->add_success()->mutable_request_put();
+  for (const std::size_t length : {2000U, 2001U}) {
+    put->set_key(std::string(length, 'k'));
+    proposals.Propose(&command, [this](const storage::CommandResult& result) {
+      outcomes_.push_back(result.status);
+    });
+  }
+  EXPECT_EQ(submitted_.size(), 1U);
+  ASSERT_EQ(outcomes_.size(), 1U);
+  EXPECT_TRUE(absl::IsResourceExhausted(outcomes_[0]));
+}
+
 TEST_F(ProposalsTest, TimesOutWithAnUnknownOutcome) {
   Propose();
   clock_.Advance(absl::Seconds(7) - absl::Milliseconds(1));

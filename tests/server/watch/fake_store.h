@@ -129,6 +129,7 @@ class FakeStore {
       return absl::UnimplementedError("not a part of this fake");
     }
     absl::Status ReadOnlyTxn(const etcdserverpb::TxnRequest& /*request*/,
+                             storage::RangeBounds /*bounds*/,
                              etcdserverpb::TxnResponse* /*response*/) const override {
       return absl::UnimplementedError("not a part of this fake");
     }

@@ -164,10 +164,48 @@ TEST_F(LargeRevisionTest, CancelOrCompactionEndsTheFragments) {
   late->SetReading(false);
   PublishAndRun({Deletes("abcd"), Deletes("a")});
   store_.Compact(4);
+  EXPECT_EQ(hub_->IdleTime(), absl::Minutes(1));
+  now_ += absl::Minutes(1);
+  Run();
   late->SetReading(true);
   Run();
   EXPECT_THAT(TakeLines(*late),
               ElementsAre("#0 @3 fragment del a@3", "#0 @0 canceled compacted=4"));
+}
+
+TEST_F(LargeRevisionTest, ACompactionSparesWatchersThatWereUpToDate) {
+  const auto fragmented = std::make_shared<FakeCall>();
+  const auto later = std::make_shared<FakeCall>();
+  Watch(call(), Request("a", "z"));
+  Watch(fragmented, Fragmented(Request("a", "z")));
+  Publish({Deletes("abc")});
+  for (const char* key : {"d", "e"}) {
+    Publish({Deletes(key), Deletes("~")});
+    store_.Compact(store_.current_revision());
+    hub_->Publish({}, store_.View());
+  }
+  hub_->Create(Open(later), Request("a", "z", 3));
+  Run();
+  EXPECT_THAT(TakeLines(*call()),
+              ElementsAre("#0 @2 del a@2 del b@2 del c@2", "#0 @3 del d@3", "#0 @5 del e@5"));
+  EXPECT_THAT(TakeLines(*fragmented),
+              ElementsAre("#0 @2 fragment del a@2", "#0 @2 fragment del b@2", "#0 @2 del c@2",
+                          "#0 @3 del d@3", "#0 @5 del e@5"));
+  EXPECT_THAT(TakeLines(*later), ElementsAre("#0 @6 created", "#0 @0 canceled compacted=6"));
+  EXPECT_EQ(hub_->IdleTime(), absl::InfiniteDuration()) << "a view is still kept";
+}
+
+TEST_F(LargeRevisionTest, PreviousValuesBeyondTheirBoundComeFromHistory) {
+  Apply({FakeStore::Put("a", "1"), FakeStore::Put("b", "2")});
+  WatchOptions options;
+  options.previous_bytes_max = 1;
+  MakeHub(options);
+  Create request = Request("a", "z");
+  request.set_prev_kv(true);
+  Watch(call(), request);
+  PublishAndRun({Deletes("ab")});
+  EXPECT_THAT(TakeLines(*call()), ElementsAre("#0 @3 del a@3(was 1) del b@3(was 2)"));
+  EXPECT_EQ(store_.previous_reads(), 1);
 }
 
 }  // namespace

@@ -45,7 +45,8 @@ TEST(WatchResponseTest, AnEventIsEncodedOnceForAllWhoWantTheSameForm) {
   const storage::EventBatch created = store.Apply({FakeStore::Put("k", "1")});
   const storage::EventBatch changed = store.Apply({FakeStore::Put("k", "2")});
   const auto view = store.View();
-  EncodedEvent encoded(&changed.events[0], view.get());
+  storage::RangeBounds any;
+  EncodedEvent encoded(&changed.events[0], view.get(), &any);
   const std::string* plain = encoded.Wire(false).get();
   EXPECT_EQ(encoded.Wire(false).get(), plain);
   EXPECT_EQ(store.previous_reads(), 0) << "nobody asked for it";
@@ -53,7 +54,7 @@ TEST(WatchResponseTest, AnEventIsEncodedOnceForAllWhoWantTheSameForm) {
   EXPECT_EQ(encoded.Wire(true).get(), encoded.Wire(true).get());
   EXPECT_EQ(store.previous_reads(), 1);
 
-  EncodedEvent without_prev(&created.events[0], view.get());
+  EncodedEvent without_prev(&created.events[0], view.get(), &any);
   EXPECT_EQ(without_prev.Wire(true).get(), without_prev.Wire(false).get());
   EXPECT_EQ(store.previous_reads(), 1) << "there is nothing to read";
 }

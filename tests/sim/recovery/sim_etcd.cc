@@ -9,6 +9,7 @@
 #include "src/server/api/alarm.h"
 #include "src/server/api/validate.h"
 #include "src/server/rpc/errors.h"
+#include "src/storage/state_machine/response_reads.h"
 #include "tests/sim/journal.h"
 
 namespace stele::sim {
@@ -250,7 +251,7 @@ std::string SimEtcd::Reply(Response response) const {
 }
 
 absl::StatusOr<std::string> SimEtcd::ServeCommand(const stelepb::Command& command) {
-  const storage::CommandResult result = Apply(command);
+  const storage::CommandResult result = storage::Completed(Apply(command));
   if (!result.status.ok()) return result.status;
   return std::visit(
       [this](const auto& response) {
@@ -315,7 +316,7 @@ absl::StatusOr<std::string> SimEtcd::Serve(const server::SourceCall& call) {
     if (absl::Status valid = server::ValidateTxn(command.txn(), 128); !valid.ok()) return valid;
     if (server::NatureOf(command.txn()).read_only) {
       pb::TxnResponse response;
-      absl::Status read = View()->ReadOnlyTxn(command.txn(), &response);
+      absl::Status read = View()->ReadOnlyTxn(command.txn(), {}, &response);
       if (!read.ok()) return read;
       return Reply(response);
     }

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -171,6 +172,41 @@ TEST_F(AuthApplyTest, TheKeysOfALeaseAreReadOnceAndNotForRoot) {
   EXPECT_EQ(reads, 0);
   attached = "of another";
   EXPECT_EQ(check("anna"), PermissionDeniedError());
+}
+
+TEST_F(AuthApplyTest, TheKeysOfALeaseCostOneReadForEachGrant) {
+  for (const char* user : {"root", "anna"}) {
+    ASSERT_TRUE(AddUser(user).ok());
+    ASSERT_TRUE(AddRole(user).ok());
+    ASSERT_TRUE(GrantRole(user, user).ok());
+  }
+  ASSERT_TRUE(Grant("anna", "a", "b", authpb::Permission::WRITE).ok());
+  ASSERT_TRUE(Grant("anna", "m", "n", authpb::Permission::WRITE).ok());
+  ASSERT_TRUE(Enable().ok());
+  std::set<std::string, std::less<>> attached;
+  for (int i = 0; i < 1000; ++i) attached.insert((i % 2 == 0 ? "a" : "m") + std::to_string(i));
+  stelepb::Caller caller;
+  caller.set_user("anna");
+  caller.set_auth_revision(Revision());
+  RequestNeeds needs;
+  needs.written_leases = {7};
+  int reads = 0;
+  const auto one_key = [&](std::int64_t, std::string_view from) -> absl::StatusOr<KeyPage> {
+    ++reads;
+    KeyPage page;
+    auto key = attached.lower_bound(from);
+    if (key != attached.end()) page.keys.push_back(*key++);
+    if (key != attached.end()) page.next = *key;
+    return page;
+  };
+  EXPECT_TRUE(CheckNeeds(View()->auth(), caller, needs, one_key).ok());
+  EXPECT_EQ(reads, 3);
+  for (const char* denied : {"0", "b", "c", "n", "z"}) {
+    attached.insert(denied);
+    EXPECT_EQ(CheckNeeds(View()->auth(), caller, needs, one_key), PermissionDeniedError())
+        << denied;
+    attached.erase(denied);
+  }
 }
 
 TEST_F(AuthApplyTest, PermissionsAreSortedAndReplaced) {

@@ -111,7 +111,7 @@ TEST(PackedTxnTest, BothFormsLeaveTheSameState) {
 TEST(PackedTxnTest, ABatchIsBoundedByWhatItsEntriesStandFor) {
   MemEngine engine;
   const std::unique_ptr<StateMachine> store =
-      *StateMachine::Open(&engine, {.spill_bytes = 250'000});
+      *StateMachine::Open(&engine, {.spill_bytes = 500'000});  // a value counts twice
   const std::string packed = PackTxn(TxnOf(std::string(100'000, 'x')).SerializeAsString());
   ApplyOutput output;
   ASSERT_TRUE(store->ApplyPrefix(EntriesOf(packed, 100), &output).ok());

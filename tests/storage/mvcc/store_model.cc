@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <functional>
 
+#include "src/storage/state_machine/response_reads.h"
+
 namespace stele::storage {
 
 namespace {
@@ -138,7 +140,8 @@ EventText DescribeEvent(std::int64_t revision, const Event& event, bool with_pre
          (with_prev_kv ? " was " + DescribeKeyValue(event.prev_kv.get()) : "");
 }
 
-std::string DescribeResult(const CommandResult& result) {
+std::string DescribeResult(const CommandResult& applied) {
+  const CommandResult result = Completed(applied);
   std::string text = "id " + std::to_string(result.request_id) + " " + result.status.ToString() +
                      " at " + std::to_string(result.revision) + " kind " +
                      std::to_string(result.response.index()) + " ";

@@ -12,6 +12,7 @@
 
 #include "gtest/gtest.h"
 #include "src/storage/mvcc/meta_keys.h"
+#include "src/storage/mvcc/range.h"
 #include "src/storage/mvcc/state_machine.h"
 #include "tests/storage/mvcc/random_commands.h"
 #include "tests/storage/mvcc/test_engines.h"
@@ -85,6 +86,8 @@ class StoreModelTest : public ::testing::TestWithParam<EngineKind> {
     } else {
       stelepb::Command command = random_->Next(term_, model_.compacted(), model_.current());
       if (!random_->OneIn(10)) command.set_request_id(log_.size() + 1);
+      // Both with and without the measuring of ranges in apply.
+      command.set_apply_rule(log_.size() % 2 == 0 ? 1 : 0);
       entry.data = command.SerializeAsString();
       CommandResult result = model_.Apply(term_, command);
       if (command.request_id() != 0) expected.result = DescribeResult(result);
@@ -190,6 +193,13 @@ class StoreModelTest : public ::testing::TestWithParam<EngineKind> {
       ASSERT_TRUE(view.EncodeRange(request, {}, &encoded).ok());
       found.clear_header();
       ASSERT_EQ(encoded, found.SerializeAsString()) << request.ShortDebugString();
+      if (request.revision() > 0 || view.current_revision() != store_->View()->current_revision()) {
+        continue;
+      }
+      const std::shared_ptr<const EngineSnapshot> snapshot = engine_->engine().Snapshot();
+      ASSERT_EQ(MeasureRange(LatestSource(*snapshot), request, encoded.size()).value_or(SIZE_MAX),
+                encoded.size())
+          << request.ShortDebugString();
     }
   }
 

@@ -32,6 +32,7 @@
 #include "src/storage/mvcc/key_codec.h"
 #include "src/storage/mvcc/record_codec.h"
 #include "src/storage/mvcc/state_machine.h"
+#include "src/storage/state_machine/response_reads.h"
 #include "tests/paths.h"
 #include "tests/storage/engine/mem_engine.h"
 
@@ -130,7 +131,8 @@ class ScriptStore {
     return absl::StatusCodeToString(status.code()) + ": " + std::string(status.message());
   }
 
-  static std::string DescribeResult(const CommandResult& result) {
+  static std::string DescribeResult(const CommandResult& applied) {
+    const CommandResult result = Completed(applied);
     if (!result.status.ok()) {
       return DescribeStatus(result.status) + " (at " + std::to_string(result.revision) + ")";
     }
@@ -175,7 +177,7 @@ class ScriptStore {
   std::string ReadTxn(const std::string& rest) {
     etcdserverpb::TxnResponse response;
     const absl::Status status =
-        store_->View()->ReadOnlyTxn(ParseText<etcdserverpb::TxnRequest>(rest), &response);
+        store_->View()->ReadOnlyTxn(ParseText<etcdserverpb::TxnRequest>(rest), {}, &response);
     return (status.ok() ? response.ShortDebugString() : DescribeStatus(status)) + "\n";
   }
 

@@ -11,6 +11,7 @@
 #include "src/storage/deep_message.h"
 #include "src/storage/mvcc/state_machine.h"
 #include "src/storage/state_machine/apply_rules.h"
+#include "src/storage/state_machine/response_reads.h"
 #include "src/storage/state_machine/stored_state.h"
 #include "tests/storage/engine/mem_engine.h"
 
@@ -160,6 +161,7 @@ TEST_F(StoreTest, OnePassIsOneBatchWithTheAppliedIndexInIt) {
 TEST_F(StoreTest, PassThatReadsItsOwnHistoryIsSplitAtAnEntry) {
   stelepb::Command txn;
   txn.set_request_id(9);
+  txn.set_apply_rule(static_cast<std::uint32_t>(ApplyRule::kAnswersBounded));
   auto* range = txn.mutable_txn()->add_success()->mutable_request_range();
   range->set_key("a");
   range->set_revision(2);
@@ -169,7 +171,7 @@ TEST_F(StoreTest, PassThatReadsItsOwnHistoryIsSplitAtAnEntry) {
              txn.SerializeAsString(), PutCommand("a", "3").SerializeAsString()});
   EXPECT_EQ(engine_.counts.writes, 2);
   ASSERT_EQ(output.results.size(), 4U);
-  const auto& response = std::get<etcdserverpb::TxnResponse>(output.results[2].response);
+  const auto response = std::get<etcdserverpb::TxnResponse>(Completed(output.results[2]).response);
   EXPECT_EQ(response.responses(0).response_range().kvs(0).value(), "1");
   ASSERT_EQ(output.events.size(), 3U);
   EXPECT_EQ((*store_->View()->Previous(output.events[2].events[0]))->value(), "2");
@@ -324,7 +326,7 @@ TEST_F(StoreTest, MembersAreBootstrappedOnceAndDescribeThemselves) {
   EXPECT_EQ(output.results[0].status.code(), absl::StatusCode::kNotFound);
 }
 
-// Every member makes the answer, so a small entry must not ask for more than they have.
+// Entries of rules 1 to 6 keep this effect.
 TEST_F(StoreTest, ATransactionThatWritesAndReadsTooMuchChangesNothing) {
   Put("large", std::string(1 << 20, 'x'));
   stelepb::Command command;
@@ -343,6 +345,114 @@ TEST_F(StoreTest, ATransactionThatWritesAndReadsTooMuchChangesNothing) {
   EXPECT_EQ(store_->View()->current_revision(), revision);
   command.mutable_txn()->mutable_success()->DeleteSubrange(61, 40);
   EXPECT_TRUE(apply(60).ok());
+  command.set_apply_rule(static_cast<std::uint32_t>(ApplyRule::kSafeDefaults));
+  EXPECT_TRUE(apply(100).ok());
+}
+
+TEST_F(StoreTest, ApplyReadsNoValueForAResponse) {
+  PutMany(100);
+  stelepb::Command command = PutCommand("key1", "new");
+  command.mutable_put()->set_prev_kv(true);
+  stelepb::Command txn;
+  txn.set_request_id(2);
+  txn.set_apply_rule(static_cast<std::uint32_t>(ApplyRule::kSafeDefaults));
+  auto* const range = txn.mutable_txn()->add_success()->mutable_request_range();
+  range->set_key("key");
+  range->set_range_end(kAllKeys);
+  auto* const deletion = txn.mutable_txn()->add_success()->mutable_request_delete_range();
+  deletion->set_key("key");
+  deletion->set_range_end(kAllKeys);
+  deletion->set_prev_kv(true);
+  stelepb::Command compact;
+  compact.mutable_compact()->set_revision(103);
+  engine_.Reset();
+  const ApplyOutput output =
+      Apply({command.SerializeAsString(), txn.SerializeAsString(), compact.SerializeAsString()});
+  const int changes = static_cast<int>(Family::kRev);
+  EXPECT_EQ(engine_.counts.gets[changes] + engine_.counts.moves[changes], 0);
+  ASSERT_EQ(store_->View()->compact_revision(), 103);
+  while (store_->CompactStep().value()) {
+  }
+
+  CommandResult cut = output.results.at(1);
+  EXPECT_TRUE(absl::IsCancelled(CompleteResponse({.bytes_max = 5000}, &cut)));
+  const auto put = std::get<etcdserverpb::PutResponse>(Completed(output.results.at(0)).response);
+  EXPECT_EQ(put.prev_kv().value(), "value");
+  const auto whole = std::get<etcdserverpb::TxnResponse>(Completed(output.results.at(1)).response);
+  ASSERT_EQ(whole.responses(0).response_range().kvs_size(), 100);
+  ASSERT_EQ(whole.responses(1).response_delete_range().prev_kvs_size(), 100);
+  EXPECT_EQ(whole.responses(1).response_delete_range().prev_kvs(1).value(), "new");
+}
+
+TEST_F(StoreTest, PutsThatKeepLargeValuesAreWrittenInParts) {
+  stelepb::Command command;
+  for (char key = 'a'; key <= 'z'; ++key) {
+    Put({key}, std::string(1 << 20, key));
+    auto* const put = command.mutable_txn()->add_success()->mutable_request_put();
+    put->set_key({key});
+    put->set_ignore_value(true);
+  }
+  EXPECT_TRUE(Apply({command.SerializeAsString()}).spilled);
+  etcdserverpb::RangeRequest request;
+  request.set_key("m");
+  etcdserverpb::RangeResponse response;
+  ASSERT_TRUE(store_->View()->Range(request, &response).ok());
+  EXPECT_EQ(response.kvs(0).version(), 2);
+  EXPECT_TRUE(response.kvs(0).value() == std::string(1 << 20, 'm'));
+}
+
+TEST_F(StoreTest, ASortedRangeNeedsMemoryForItsLimit) {
+  PutMany(5000);
+  etcdserverpb::RangeRequest request;
+  request.set_key("key");
+  request.set_range_end(kAllKeys);
+  request.set_sort_order(etcdserverpb::RangeRequest::DESCEND);
+  for (const auto target : {etcdserverpb::RangeRequest::MOD, etcdserverpb::RangeRequest::VALUE}) {
+    request.set_sort_target(target);
+    for (const int limit : {3, 1000, 0}) {
+      request.set_limit(limit);
+      std::string bytes;
+      const absl::Status read = store_->View()->EncodeRange(request, {.bytes_max = 20'000}, &bytes);
+      EXPECT_EQ(read.code(), limit == 3 ? absl::StatusCode::kOk : absl::StatusCode::kCancelled);
+    }
+  }
+}
+
+TEST_F(StoreTest, HistoryOfAQuietRangeCostsNoMoreThanItsKeys) {
+  PutMany(1500);
+  const std::int64_t from = store_->View()->current_revision() + 1;
+  stelepb::Command busy;
+  for (int i = 0; i < 1000; ++i) {
+    busy.mutable_txn()->add_success()->mutable_request_put()->set_key("other" + std::to_string(i));
+  }
+  Apply(std::vector<std::string>(30, busy.SerializeAsString()));
+  Put("key7", "changed");
+  engine_.Reset();
+  std::vector<EventBatch> batches;
+  std::int64_t next = 0;
+  ASSERT_TRUE(
+      store_->View()->ReadEvents("key", "kez", from, false, 1 << 20, 1000, &batches, &next).ok());
+  ASSERT_EQ(batches.size(), 1U);
+  EXPECT_EQ(batches[0].events.at(0).kv->value(), "changed");
+  EXPECT_EQ(next, store_->View()->current_revision() + 1);
+  EXPECT_LT(engine_.counts.moves[static_cast<int>(Family::kRev)], 1500);
+}
+
+TEST_F(StoreTest, PreviousValuesCountAgainstASliceOfHistory) {
+  std::vector<std::string> deletes;
+  for (char key = 'a'; key <= 'j'; ++key) {
+    Put({key}, std::string(100'000, key));
+    stelepb::Command command;
+    command.mutable_delete_range()->set_key({key});
+    deletes.push_back(command.SerializeAsString());
+  }
+  const std::int64_t from = store_->View()->current_revision() + 1;
+  Apply(deletes);
+  std::vector<EventBatch> batches;
+  std::int64_t next = 0;
+  ASSERT_TRUE(
+      store_->View()->ReadEvents("a", "z", from, true, 150'000, 1000, &batches, &next).ok());
+  EXPECT_EQ(batches.size(), 2U);
 }
 
 TEST_F(StoreTest, DurableAppliedIsWhatWasFlushed) {
