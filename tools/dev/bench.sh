@@ -4,7 +4,7 @@
 # bench_script NAME: the script that runs this benchmark, or nothing if it has none.
 bench_script() {
   case $1 in
-    side-by-side | scale | slow-disk | bad-links | sustained | follow | follow-harm | two-builds)
+    side-by-side | scale | slow-disk | bad-links | sustained | follow | follow-harm | two-builds | tenfold)
       echo "bench/comparison/${1//-/_}"
       ;;
     discovery) echo bench/discovery/compare ;;
