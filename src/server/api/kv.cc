@@ -9,6 +9,7 @@
 #include "src/base/change_message.h"
 #include "src/base/status_macros.h"
 #include "src/server/api/bounded_read.h"
+#include "src/server/api/delete_limit.h"
 #include "src/server/api/validate.h"
 #include "src/server/metrics/room_meters.h"
 #include "src/server/rpc/errors.h"
@@ -139,7 +140,6 @@ struct Kv {
   ApiMeters* meters;
   std::shared_ptr<LimitHits> hits;
   std::shared_ptr<LargeAnswers> large_answers;
-  DeleteLimit delete_limit;
 
   void Range(CallPtr call, std::unique_ptr<pb::RangeRequest> request) const;
   void Put(CallPtr call, std::unique_ptr<pb::PutRequest> request) const;
@@ -188,10 +188,19 @@ void Kv::AnswerFromApply(const CallPtr& call, stelepb::Command* command) const {
 
 template <class Response>
 void Kv::AnswerWithinDeleteLimit(const CallPtr& call, stelepb::Command* command) const {
-  if (!delete_limit.NeedsCount(*command)) return AnswerFromApply<Response>(call, command);
-  delete_limit.Count(call, std::move(*command), [this, call](stelepb::Command* admitted) {
-    AnswerFromApply<Response>(call, admitted);
-  });
+  if (limits.delete_keys_max == 0 || !DeletesRange(*command)) {
+    return AnswerFromApply<Response>(call, command);
+  }
+  // A stale view must not refuse a range that the client has just made smaller.
+  reader->Linearizable(
+      [this, call, asked = std::move(*command)](const absl::StatusOr<Reader::View>& view) mutable {
+        if (!view.ok()) return call->Finish(view.status());
+        auto count = [this, call, view = *view, counted = std::move(asked)]() mutable {
+          const absl::Status status = CheckDeletedKeys(*view, counted, limits.delete_keys_max);
+          status.ok() ? AnswerFromApply<Response>(call, &counted) : call->Finish(status);
+        };
+        large_answers == nullptr ? count() : large_answers->Add(call, std::move(count));
+      });
 }
 
 bool Kv::AnswerFromMemory(const storage::ReadView& view, Call* call,
@@ -303,10 +312,9 @@ void Kv::Compact(CallPtr call, std::unique_ptr<pb::CompactionRequest> request) c
 void AddKvMethods(const KvLimits& limits, const ClientPorts& ports,
                   std::shared_ptr<const Quota> quota, MethodRows* rows) {
   const NodeFacts* const facts = ports.facts;
-  const auto kv = std::make_shared<const Kv>(
-      Kv{limits, facts, ports.proposer, ports.reader, ports.guard, ports.compaction,
-         std::move(quota), ports.meters, ports.hits, ports.large_answers,
-         DeleteLimit(limits.delete_keys_max, ports.reader, ports.large_answers)});
+  const auto kv = std::make_shared<const Kv>(Kv{limits, facts, ports.proposer, ports.reader,
+                                                ports.guard, ports.compaction, std::move(quota),
+                                                ports.meters, ports.hits, ports.large_answers});
   const auto row = [&](auto request, const char* path, auto method) {
     using Request = decltype(request);
     rows->AddUnary<Request>(path, facts,

@@ -1,9 +1,9 @@
 // The KV service: validate, translate to a command or a read, translate back.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 
-#include "src/server/api/delete_limit.h"
 #include "src/server/api/method_rows.h"
 #include "src/server/api/quota.h"
 #include "src/server/rpc/ports.h"
@@ -12,8 +12,8 @@ namespace stele::server {
 
 struct KvLimits {
   int txn_ops_max = 128;
-  // The most keys that the range deletes of one request may cover.
-  std::uint64_t delete_keys_max = DeleteLimit::kNone;
+  // The most keys that the range deletes of one request may cover; 0 for no limit.
+  std::uint64_t delete_keys_max = 0;
 };
 
 // Adds the rows of etcdserverpb.KV but RangeStream, and Stele.Commit.

@@ -143,8 +143,7 @@ void ClientServices::MakeMethods(const Dependencies& deps) {
   const ClientPorts ports = MakePorts(deps);
   AddClientMethods(
       ports,
-      {.kv = {static_cast<int>(options.max_txn_ops),
-              options.max_delete_keys == 0 ? DeleteLimit::kNone : options.max_delete_keys},
+      {.kv = {static_cast<int>(options.max_txn_ops), options.max_delete_keys},
        .lease = {ttl_min, deps.leader_bound_streams, limits.leases,
                  [keeper = &deps.replica->lease_keeper()] { return keeper->lease_count(); },
                  limits.scarce_leases},

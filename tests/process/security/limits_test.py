@@ -194,8 +194,6 @@ class LimitsTest(unittest.TestCase):
         expect_refusal(too_many, "Txn", success=deletes(between(9000, 16_001), between(0, 8000)))
         expect_refusal(too_many, "Txn", failure=[
             dict(request_txn=dict(success=deletes(between(0, 15_001))))])
-        expect_refusal("2048 keys with prev_kv .--stele-large-response-bytes", "DeleteRange",
-                       **between(0, 2049, prev_kv=True))
 
         self.assertEqual(client.delete(**between(0, 15_000)).deleted, 15_000)
         # Keys in overlapping ranges count once, and only one branch is applied.
@@ -203,7 +201,7 @@ class LimitsTest(unittest.TestCase):
                           failure=deletes(between(30_000, 45_000)))
         self.assertEqual([each.response_delete_range.deleted for each in done.responses],
                          [10_000, 5000])
-        self.assertEqual(len(client.delete(**between(30_000, 32_048, prev_kv=True)).prev_kvs), 2048)
+        self.assertEqual(len(client.delete(**between(30_000, 35_000, prev_kv=True)).prev_kvs), 5000)
 
         # The events of the first transaction exceed what a response without fragments may have.
         history = client.watch(key=b"\0", range_end=b"\0", start_revision=2)
