@@ -9,7 +9,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "src/command/confirm.h"
 #include "src/command/exit_status.h"
 #include "src/command/own_connection.h"
 #include "src/command/progress.h"
@@ -32,16 +31,6 @@ absl::Status UsageError(const std::string& message, const std::string& help_of,
                         ExitCode code = kExitError) {
   return Failure(code, absl::StrCat(message, "\nRun 'stele ", help_of.empty() ? "" : help_of,
                                     help_of.empty() ? "--help" : " --help", "' for usage."));
-}
-
-// For an abbreviated command. A script cannot be asked, and must keep working.
-bool IsMeant(const Command& command) {
-  const std::string meaning = absl::StrCat("the command is short for `stele ", command.path, "`");
-  if (HasTerminal() && isatty(STDERR_FILENO) == 1) {
-    return IsAnsweredWithYes(absl::StrCat("Warning: ", meaning, ". Run it?"));
-  }
-  Warn(meaning + "; write it in full");
-  return true;
 }
 
 // A script that runs a command of etcdctl gets the server's words alone.
@@ -107,9 +96,6 @@ class Program {
       Session::Write(command == nullptr ? HelpOfGroup(found.group, commands_, global)
                                         : HelpOf(*command, own));
       return absl::OkStatus();
-    }
-    if (found.needs_confirmation && !IsMeant(*command)) {
-      return Failure(kExitError, "nothing was changed");
     }
     absl::Status ready = GlobalFlags::ReadEnvironment(global, flags);
     if (!ready.ok()) return ready;

@@ -1,67 +1,13 @@
 #include "src/stele/etcd/command_lookup.h"
 
 #include <algorithm>
-#include <array>
 #include <cstddef>
 #include <iterator>
-#include <string_view>
 
 #include "absl/strings/str_cat.h"
 
 namespace stele::cli {
 namespace {
-
-// Release 0.3.0 accepted abbreviations of all words but the first in the commands of both lists.
-// Add nothing: a new command would change what an abbreviation means.
-constexpr auto kFormerlyAbbreviated = std::to_array<std::string_view>({"backup enable",
-                                                                       "backup status",
-                                                                       "backup verify",
-                                                                       "cert issue",
-                                                                       "cert renew",
-                                                                       "cert status",
-                                                                       "cluster hold",
-                                                                       "cluster set",
-                                                                       "cluster show",
-                                                                       "fleet apply",
-                                                                       "fleet events",
-                                                                       "fleet exec",
-                                                                       "fleet hosts",
-                                                                       "fleet logs",
-                                                                       "fleet ps",
-                                                                       "fleet run",
-                                                                       "fleet undrain",
-                                                                       "fleet update pause",
-                                                                       "fleet update resume",
-                                                                       "fleet update start",
-                                                                       "fleet update status",
-                                                                       "fleet volumes",
-                                                                       "fleet volumes use",
-                                                                       "member invite",
-                                                                       "migrate check",
-                                                                       "quota list",
-                                                                       "quota set",
-                                                                       "reboot-lock lock",
-                                                                       "reboot-lock run",
-                                                                       "reboot-lock serve",
-                                                                       "reboot-lock set-max",
-                                                                       "reboot-lock set-window",
-                                                                       "reboot-lock status",
-                                                                       "service list",
-                                                                       "service register",
-                                                                       "service watch"});
-constexpr auto kFormerlyAbbreviatedAndDisruptive = std::to_array<std::string_view>(
-    {"backup disable", "cert forget", "cert rotate-ca", "cluster resize", "fleet down",
-     "fleet drain", "fleet restart", "fleet rollback", "fleet scale", "fleet stop",
-     "fleet update abort", "fleet volumes release", "fleet volumes rm", "migrate undo",
-     "quota delete", "reboot-lock unlock"});
-
-bool IsDisruptive(const Command& command) {
-  return std::ranges::contains(kFormerlyAbbreviatedAndDisruptive, command.path);
-}
-
-bool WasAbbreviated(const Command& command) {
-  return IsDisruptive(command) || std::ranges::contains(kFormerlyAbbreviated, command.path);
-}
 
 std::string PathOf(const std::string& group, const std::string& word) {
   return group.empty() ? word : absl::StrCat(group, " ", word);
@@ -79,7 +25,7 @@ std::string Expand(const std::string& group, const std::string& start,
                    const std::vector<Command>& commands) {
   std::string found;
   for (const Command& command : commands) {
-    if (command.is_extension && (group.empty() || !WasAbbreviated(command))) continue;
+    if (command.is_extension) continue;
     const std::string word = WordAfter(group, command);
     if (word.empty() || !word.starts_with(start)) continue;
     if (!found.empty() && found != word) return "";
@@ -106,7 +52,7 @@ Lookup TakeCommand(const std::vector<Command>& commands, const FlagSet& global,
   const auto is_word = [&commands](const std::string& path, const std::string& word) {
     return std::ranges::contains(WordsAfter(path, commands), word);
   };
-  // What to report if an abbreviation within a group leads to no command, as in `fleet up`.
+  // What to report if an abbreviation within a group leads to no command of etcdctl.
   Lookup abbreviation;
   while (true) {
     const std::vector<std::size_t> positions = global.ArgumentPositions(*words);
@@ -122,12 +68,8 @@ Lookup TakeCommand(const std::vector<Command>& commands, const FlagSet& global,
     words->erase(std::next(words->begin(), static_cast<std::ptrdiff_t>(positions[0])));
     const auto command = std::ranges::find(commands, group, &Command::path);
     if (command == commands.end() || goes_on) continue;
-    const bool is_abbreviated = !abbreviation.unknown.empty();
-    if (is_abbreviated && command->is_extension && !WasAbbreviated(*command)) return abbreviation;
-    return {.command = &*command,
-            .group = "",
-            .unknown = "",
-            .needs_confirmation = is_abbreviated && IsDisruptive(*command)};
+    if (!abbreviation.unknown.empty() && command->is_extension) return abbreviation;
+    return {.command = &*command, .group = "", .unknown = ""};
   }
 }
 

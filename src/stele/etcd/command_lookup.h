@@ -13,14 +13,11 @@ struct Lookup {
   // Without a command: the words that name a group, and the next one, if any, which names nothing.
   std::string group;
   std::string unknown;
-  // An abbreviation has led to one of Stele's own commands that stops or removes something.
-  bool needs_confirmation = false;
 };
 
 // Removes the words that name the command or its group. `global` tells flags' values from words.
 //
-// etcdctl's commands can be abbreviated as in etcdctl. Stele's own must be typed in full, except
-// that scripts may rely on what release 0.3.0 accepted.
+// etcdctl's commands can be abbreviated as in etcdctl. Stele's own must be typed in full.
 Lookup TakeCommand(const std::vector<Command>& commands, const FlagSet& global,
                    std::vector<std::string>* words);
 

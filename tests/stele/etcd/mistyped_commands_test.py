@@ -42,16 +42,11 @@ class WordsTest(unittest.TestCase):
                 self.assertIn(f'Did you mean "{meant}"', done.stderr)
         self.assertNotIn("Did you mean", run("xyzzy").stderr)
 
-    def test_released_abbreviations_keep_their_meaning(self):
-        for line, path in {
-                "mem l": "member list", "member i": "member invite", "fleet p": "fleet ps",
-                "cert re": "cert renew", "fleet do": "fleet down", "fleet vol": "fleet volumes",
-                "fleet vol release": "fleet volumes release",
-                "fleet up statu": "fleet update status"}.items():
-            if line.startswith("fleet") and not HAS_FLEET:
-                continue
+    def test_only_the_commands_of_etcdctl_can_be_abbreviated(self):
+        self.assertEqual(run("mem l --help").stdout.split(" - ")[0], "member list")
+        for line in "member i", "cert re":
             with self.subTest(line):
-                self.assertEqual(run(f"{line} --help").stdout.split(" - ")[0], path)
+                self.assertIn("unknown command", run(line).stderr)
 
 
 class EffectsTest(unittest.TestCase):
@@ -76,18 +71,11 @@ class EffectsTest(unittest.TestCase):
     def has_the_job(self):
         return "web" in run(f"{self.endpoints} fleet ps").stdout
 
-    def test_a_disruptive_abbreviation_asks_a_person_and_warns_a_script(self):
+    def test_an_abbreviation_stops_no_job(self):
         require_fleet()
-        add = f"{self.endpoints} fleet run web --image=a --detach"
-        stop = f"{self.endpoints} fleet st web"
-        run(add)
-        for answer, code in (b"\n", 1), (b"y\n", 0):
-            os.write(self.person, answer)
-            self.assertEqual(self.on_terminal(stop)[0], code)
-            self.assertEqual(self.has_the_job(), code == 1)
-        run(add)
-        self.assertIn("short for `stele fleet stop`", run(stop).stderr)
-        self.assertFalse(self.has_the_job())
+        run(f"{self.endpoints} fleet run web --image=a --detach")
+        self.assertNotEqual(run(f"{self.endpoints} fleet st web").returncode, 0)
+        self.assertTrue(self.has_the_job())
 
     def test_an_ignored_argument_is_named(self):
         for line in "defrag status", "endpoint health 127.0.0.1:1":
