@@ -21,7 +21,7 @@ bool NeedsSpace(const stelepb::Command& command) {
   return follow.has_revision() || follow.has_stage() || follow.has_drain();
 }
 
-constexpr std::size_t kShortKeyBytes = 1024;
+using storage::kShortKeyBytes;
 
 absl::Status CheckKeys(const stelepb::Command& command,
                        const std::function<std::size_t()>& key_bytes_max) {

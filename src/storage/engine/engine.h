@@ -27,6 +27,8 @@ enum class Family : std::uint8_t {
   kMeta,     // applied index, revisions, tables of leases and members
 };
 inline constexpr int kFamilies = 4;
+// Longer keys take much memory at the ends of files (Engine::BoundaryKeyBytes).
+inline constexpr std::size_t kShortKeyBytes = 1024;
 
 class WriteBatch {
  public:

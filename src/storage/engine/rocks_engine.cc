@@ -41,9 +41,11 @@ class RocksBatch : public WriteBatch {
   explicit RocksBatch(const Handles& handles) : handles_(handles) {}
 
   void Put(Family family, std::string_view key, std::string_view value) override {
+    if (key.size() > kShortKeyBytes) OverlapOthers(family);
     Keep(batch_.Put(handles_[Slot(family)], ToSlice(key), ToSlice(value)));
   }
   void Delete(Family family, std::string_view key) override {
+    if (key.size() > kShortKeyBytes) OverlapOthers(family);
     Keep(batch_.Delete(handles_[Slot(family)], ToSlice(key)));
   }
   std::size_t ByteSize() const override { return batch_.GetDataSize(); }
@@ -61,6 +63,10 @@ class RocksBatch : public WriteBatch {
   // The store uses one batch all its life, and RocksDB's Clear keeps the buffer. That saves usual
   // passes an allocation; the buffer of a delete of millions of keys must go.
   static constexpr std::size_t kKeptBytesMax = std::size_t{16} << 20U;
+
+  // RocksDB keeps the first and last key of each file in memory, and never merges small files that
+  // do not overlap. With a tombstone of the empty key, which no family uses, they all do.
+  void OverlapOthers(Family family) { Keep(batch_.Delete(handles_[Slot(family)], "")); }
 
   // Without a size limit, building a batch cannot fail.
   static void Keep(const rocksdb::Status& status) { STELE_CHECK(status.ok()); }

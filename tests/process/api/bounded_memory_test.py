@@ -227,6 +227,8 @@ class BoundedMemoryTest(MembersTest):
 
     def test_random_requests(self):
         self.fill(self.random.groups)
+        long_keys = sum(len(group.key(0)) > 1024 for group in self.random.groups)
+        self.assertGreater(long_keys, 3)
         for _ in range(ROUNDS):
             streams = [self.watch() for _ in range(3)]
             self.use_keys()
@@ -251,9 +253,7 @@ class BoundedMemoryTest(MembersTest):
         for method in ("Range", "Txn", "Put", "RangeStream", "Watch"):
             self.assertGreater(self.outcomes[method, "served"], 0, method)
         totals = collections.Counter(outcome for _, outcome in self.outcomes.elements())
-        long_keys = sum(len(group.key(0)) > 1024 for group in self.random.groups)
-        self.assertGreater(long_keys, 3)
-        print(f"{dict(totals)}; {long_keys} of {GROUPS} groups have long keys; peak RSS {peaks} MiB", file=sys.stderr)
+        print(f"{dict(totals)}; {long_keys} of {GROUPS} groups had long keys; peak RSS {peaks} MiB", file=sys.stderr)
 
 
 def drain(stream):
