@@ -10,6 +10,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "src/base/status_macros.h"
+#include "src/base/text/yaml_tree.h"
 #include "src/stele/values/yaml_text.h"
 
 namespace stele::kubeadm {
@@ -41,9 +42,19 @@ const std::vector<Tree>& ItemsAt(const Tree& tree, Path path) {
   return list == nullptr ? *none : list->children;
 }
 
+// What follows the flag's name in the word: nothing, or "=VALUE". Go also takes a single dash.
+std::optional<std::string> AfterFlag(const std::string& word, const std::string& name) {
+  const std::size_t end = std::min(word.find('='), word.size());
+  const std::string flag = word.substr(0, end);
+  return flag == "--" + name || flag == "-" + name ? std::optional(word.substr(end)) : std::nullopt;
+}
+
 }  // namespace
 
 absl::StatusOr<Tree> ParseDocument(const std::string& text) {
+  // YAML::LoadAll never returns after a stray comma, and aliases can multiply a tree.
+  if (text::Report report; !text::ParseLiteralYaml(text, "the text", report))
+    return report.status();
   try {
     std::vector<YAML::Node> documents = YAML::LoadAll(text);
     std::erase_if(documents, [](const YAML::Node& node) { return node.IsNull(); });
@@ -104,8 +115,11 @@ std::optional<std::string> FlagAmong(const std::vector<std::string>& words,
                                      const std::string& name) {
   std::optional<std::string> value;
   for (std::size_t i = 0; i < words.size(); ++i) {
-    if (words[i].starts_with("--" + name + "=")) value = words[i].substr(name.size() + 3);
-    if (words[i] == "--" + name && i + 1 < words.size()) value = words[i + 1];
+    const std::optional<std::string> rest = AfterFlag(words[i], name);
+    if (!rest) continue;
+    const bool is_switch = i + 1 == words.size() || words[i + 1].starts_with('-');
+    if (rest->empty()) value = is_switch ? "true" : words[i + 1];
+    if (!rest->empty()) value = rest->substr(1);
   }
   return value;
 }
@@ -134,18 +148,24 @@ void Manifest::SetFlag(const std::string& name, const std::string& value) {
     Tree* const words = container().Find(list);
     for (std::size_t i = 0; words != nullptr && i < words->children.size(); ++i) {
       Tree& word = words->children[i];
-      if (word.text.starts_with(flag + "=")) {
-        SetText(word, absl::StrCat(flag, "=", value));
-      } else if (word.text == flag && i + 1 < words->children.size()) {
+      const std::optional<std::string> rest = AfterFlag(word.text, name);
+      if (!rest) continue;
+      if (rest->empty() && i + 1 < words->children.size() &&
+          !words->children[i + 1].text.starts_with('-')) {
         SetText(words->children[i + 1], value);
       } else {
-        continue;
+        SetText(word, absl::StrCat(flag, "=", value));
       }
       is_found = true;
     }
   }
   if (is_found) return;
   SetText(container().Find("command")->children.emplace_back(), absl::StrCat(flag, "=", value));
+}
+
+bool Manifest::HasVariable(const std::string& name) const {
+  return std::ranges::any_of(ItemsAt(container(), {"env"}),
+                             [&name](const Tree& each) { return TextAt(each, {"name"}) == name; });
 }
 
 std::optional<std::string> Manifest::HostPath(const std::string& path) const {

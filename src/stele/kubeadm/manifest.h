@@ -28,7 +28,8 @@ Tree& MakeField(Tree& tree, Path path);
 void SetText(Tree& scalar, const std::string& text);
 void RemoveField(Tree& map, std::string_view name);
 
-// The value of `--name=value` or `--name value` among the words. The last one counts.
+// The value of `--name=value` or `--name value` among the words. The last one counts. A flag that
+// is followed by another, or by nothing, is a switch, and has the value "true".
 std::optional<std::string> FlagAmong(const std::vector<std::string>& words,
                                      const std::string& name);
 
@@ -41,6 +42,7 @@ class Manifest {
   // Empty if the flag is not given.
   std::string Flag(const std::string& name) const;
   void SetFlag(const std::string& name, const std::string& value);
+  bool HasVariable(const std::string& name) const;
 
   std::string image() const { return TextAt(container(), {"image"}); }
   std::string Annotation(std::string_view name) const {

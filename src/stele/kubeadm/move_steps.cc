@@ -1,15 +1,18 @@
 #include "src/stele/kubeadm/move_steps.h"
 
 #include <algorithm>
+#include <csignal>
 #include <cstdint>
 #include <filesystem>
 #include <functional>
+#include <optional>
 #include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "src/base/status_macros.h"
 #include "src/base/url.h"
+#include "src/client/boot_time.h"
 #include "src/client/txn_builder.h"
 #include "src/command/go_text.h"
 #include "src/command/poll.h"
@@ -30,6 +33,8 @@ constexpr char kTurnKey[] = "/stele/kubeadm/turn";
 constexpr std::int64_t kTurnSeconds = 120;
 // kubeadm waits as long for a static Pod.
 constexpr absl::Duration kPodPatience = absl::Minutes(5);
+// The kubelet reads the manifests every 20 s, so by now it would not start a removed Pod again.
+constexpr absl::Duration kKubeletPatience = absl::Seconds(45);
 
 // `problem` is empty once the outcome is there. `what` is said if that takes a while.
 absl::Status Await(const std::string& what, const std::function<std::string()>& problem,
@@ -46,9 +51,18 @@ absl::Status Await(const std::string& what, const std::function<std::string()>& 
   }
 }
 
+// The program's manifest must be gone. A kubelet that has started since then, as after a reboot,
+// leaves the Pod running until it reaches an API server, which may be waiting for this step.
 absl::Status AwaitStop(const std::string& program, const std::string& open_file) {
+  absl::Duration signal_at = client::BootTime() + kKubeletPatience;
   return Await(program + " has stopped", [&] {
-    return cli::FindRunningEtcd(open_file) ? "it still runs; does the kubelet run?" : "";
+    const std::optional<cli::RunningEtcd> process = cli::FindRunningEtcd(open_file);
+    if (process && client::BootTime() >= signal_at) {
+      cli::Tell("The kubelet has not stopped " + program + ", so this command does.\n");
+      kill(process->pid, SIGTERM);
+      signal_at = absl::InfiniteDuration();
+    }
+    return process ? "it still runs; does the kubelet run?" : "";
   });
 }
 

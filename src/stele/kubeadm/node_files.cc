@@ -33,8 +33,9 @@ absl::Status CheckNoCopies() {
   const std::filesystem::path folder = std::filesystem::path(kApiPath).parent_path();
   for (const auto& entry : std::filesystem::directory_iterator(folder, ignored)) {
     const std::filesystem::path& path = entry.path();
+    if (path.filename().string().starts_with('.')) continue;
     absl::StatusOr<Manifest> manifest = ReadManifest(path);
-    if (!manifest.ok() || path.filename().string().starts_with('.')) continue;
+    if (!manifest.ok()) continue;
     const std::string name = TextAt(manifest->pod(), {"metadata", "name"});
     if ((name == "etcd" || name == "kube-apiserver" || name == "stele") &&
         path.filename() != name + ".yaml") {

@@ -39,7 +39,7 @@ std::string ProblemOf(const status::Survey& survey) {
 
 Phase PhaseOf(const stelepb::FollowPlan& plan) {
   if (plan.is_finished()) return Phase::kFinished;
-  // The leader goes on with a switch whose command was interrupted, and the outcome is open.
+  // The outcome of a switch is open, also for some seconds after its command was interrupted.
   if (plan.has_request()) return Phase::kSwitching;
   return plan.phase() <= stelepb::FollowPlan::FOLLOWING ? Phase::kFollowing : Phase::kPromoted;
 }

@@ -1,7 +1,11 @@
 #include "src/stele/kubeadm/pod_changes.h"
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
+#include <ranges>
+#include <regex>
+#include <span>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -9,6 +13,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "src/base/status_macros.h"
 #include "src/base/url.h"
 
@@ -41,6 +46,42 @@ void MakeSidePod(Manifest& side) {
   MakeField(side.pod(), {"spec", "containers"}).children.resize(1);
 }
 
+// Whether it is a semantic version of etcd 3.7, such as 3.7.1-stele.0.8.0.
+bool IsVersionTag(const std::string& tag) {
+  const std::string number = "(0|[1-9][0-9]*)";
+  const std::string part = "(" + number + "|[0-9]*[-A-Za-z][-0-9A-Za-z]*)";
+  return std::regex_match(tag,
+                          std::regex("3[.]7[.]" + number + "(-" + part + "([.]" + part + ")*)?"));
+}
+
+constexpr std::array kUnsupportedFlags = {"config-file", "wal-dir", "discovery-srv"};
+constexpr std::array kFlagsWithPorts = {"advertise-client-urls", "initial-advertise-peer-urls",
+                                        "initial-cluster",       "listen-client-http-urls",
+                                        "listen-client-urls",    "listen-metrics-urls",
+                                        "listen-peer-urls"};
+constexpr std::array kReplacedFlags = {"force-new-cluster", "initial-cluster-state",
+                                       "initial-cluster-token"};
+
+// etcd also takes each flag from a variable, which kubeadm sets from `etcd.local.extraEnvs`.
+absl::Status CheckSettings(const Manifest& etcd) {
+  for (const char* flag : kUnsupportedFlags) {
+    if (etcd.Flag(flag).empty()) continue;
+    return absl::FailedPreconditionError(
+        absl::StrCat("etcd runs with --", flag, ", which this way of moving does not support"));
+  }
+  using Flags = std::span<const char* const>;
+  for (const char* flag : std::array<Flags, 3>{kUnsupportedFlags, kFlagsWithPorts, kReplacedFlags} |
+                              std::views::join) {
+    const std::string name = absl::StrReplaceAll(absl::AsciiStrToUpper(flag), {{"-", "_"}});
+    if (!etcd.HasVariable("ETCD_" + name)) continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        "etcd runs with the variable ETCD_", name,
+        ", which this way of moving does not support; remove it from etcd.yaml and from "
+        "etcd.local.extraEnvs, or give it as a flag"));
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 std::string WithPortsMoved(const std::string& urls, int offset) {
@@ -58,21 +99,18 @@ std::string WithPortsMoved(const std::string& urls, int offset) {
 absl::Status CheckImage(const std::string& image) {
   const std::size_t name = image.find(kImageName);
   if (name != std::string::npos && name > 0 && std::ranges::all_of(image, absl::ascii_isgraph) &&
-      image.substr(name).starts_with(absl::StrCat(kImageName, "3.7."))) {
+      IsVersionTag(image.substr(name + sizeof(kImageName) - 1))) {
     return absl::OkStatus();
   }
   return absl::InvalidArgumentError(
-      "kubeadm needs an image named REPOSITORY/etcd:TAG whose tag begins with etcd's version; tag "
+      "kubeadm needs an image named REPOSITORY/etcd:TAG whose tag is a semantic version that "
+      "begins with etcd's, without a digest or a number with a leading zero; tag "
       "Stele's image like registry.example/stele/etcd:3.7.1-stele");
 }
 
 absl::StatusOr<Manifest> SideManifest(Manifest etcd, const etcdserverpb::MemberListResponse& listed,
                                       const std::string& image) {
-  for (const char* flag : {"config-file", "wal-dir", "discovery-srv"}) {
-    if (etcd.Flag(flag).empty()) continue;
-    return absl::FailedPreconditionError(
-        absl::StrCat("etcd runs with --", flag, ", which this way of moving does not support"));
-  }
+  STELE_TRY(CheckSettings(etcd));
   std::vector<std::string> peers;
   std::vector<std::string> sources;
   for (const etcdserverpb::Member& member : listed.members()) {
@@ -88,9 +126,7 @@ absl::StatusOr<Manifest> SideManifest(Manifest etcd, const etcdserverpb::MemberL
   std::ranges::sort(sources);
   Manifest side = std::move(etcd);
   side.SetFlag("initial-cluster", absl::StrJoin(peers, ","));
-  for (const char* flag : {"advertise-client-urls", "initial-advertise-peer-urls",
-                           "initial-cluster", "listen-client-http-urls", "listen-client-urls",
-                           "listen-metrics-urls", "listen-peer-urls"}) {
+  for (const char* flag : kFlagsWithPorts) {
     if (!side.Flag(flag).empty()) side.SetFlag(flag, WithPortsMoved(side.Flag(flag), kPortOffset));
   }
   side.SetFlag("data-dir", absl::StrCat(side.Flag("data-dir"), "/", kSideFolder));

@@ -81,9 +81,18 @@ TEST(ManifestTest, FindsFlagsAndPathsAsPeopleWriteThem) {
   EXPECT_EQ(PodOf(kEtcdPod).HostPath("/var/lib/etcd2"), std::nullopt);
 }
 
+TEST(ManifestTest, ASwitchDoesNotTakeTheNextWord) {
+  Manifest pod = PodOf("spec: {containers: [{command: [etcd, --force, --a=1, -b, '2', --last]}]}");
+  EXPECT_EQ(pod.Flag("force") + pod.Flag("b") + pod.Flag("last"), "true2true");
+  pod.SetFlag("force", "false");
+  pod.SetFlag("last", "false");
+  EXPECT_THAT(pod.Text(), HasSubstr("- --force=false\n    - --a=1\n"));
+  EXPECT_THAT(pod.Text(), testing::EndsWith("\"2\"\n    - --last=false\n"));
+}
+
 TEST(ManifestTest, RefusesOtherFiles) {
-  for (const char* text :
-       {"", "a", "a: [", "a: 1\n---\nb: 2", "spec: {containers: []}", "a: &x [*x]"}) {
+  for (const char* text : {"", "a", "a: [", "a: 1\n---\nb: 2", "spec: {containers: []}",
+                           "a: &x [*x]", "{\"a\": 1},"}) {
     EXPECT_FALSE(Manifest::Parse(text).ok()) << text;
   }
 }
@@ -104,6 +113,19 @@ TEST(PodChangesTest, AnUnfinishedJoinIsRefused) {
   etcdserverpb::MemberListResponse listed = TwoMembers();
   listed.mutable_members(0)->set_islearner(true);
   EXPECT_FALSE(SideManifest(PodOf(kEtcdPod), listed, kImage).ok());
+}
+
+TEST(PodChangesTest, AVariableThatTheMoveWouldMissIsRefused) {
+  const auto is_accepted = [](const std::string& name) {
+    const std::string pod = absl::StrReplaceAll(
+        kEtcdPod, {{"    image:", "    env: [{name: " + name + ", value: a}]\n    image:"}});
+    return SideManifest(PodOf(pod), TwoMembers(), kImage).ok();
+  };
+  for (const char* name :
+       {"ETCD_WAL_DIR", "ETCD_CONFIG_FILE", "ETCD_FORCE_NEW_CLUSTER", "ETCD_LISTEN_METRICS_URLS"}) {
+    EXPECT_FALSE(is_accepted(name)) << name;
+  }
+  EXPECT_TRUE(is_accepted("ETCD_QUOTA_BACKEND_BYTES"));
 }
 
 TEST(PodChangesTest, TheFinalPodStartsNoNewCluster) {
@@ -155,9 +177,14 @@ TEST(PodChangesTest, NoOverrideMayNameThisEtcd) {
 }
 
 TEST(PodChangesTest, TheImageMustSuitKubeadm) {
-  EXPECT_TRUE(CheckImage(kImage).ok());
   for (const char* image :
-       {"localhost/stele:0.7.0", "a/etcd:latest", "a/etcd:3.5.21-0", "etcd:3.7.1"}) {
+       {kImage, "a/etcd:3.7.10", "a/etcd:3.7.1-stele.0.8.0", "a/etcd:3.7.1-0a-b"}) {
+    EXPECT_TRUE(CheckImage(image).ok()) << image;
+  }
+  for (const char* image :
+       {"localhost/stele:0.7.0", "a/etcd:latest", "a/etcd:3.5.21-0", "etcd:3.7.1", "a/etcd:3.7.1.0",
+        "a/etcd:3.7.", "a/etcd:3.7.01", "a/etcd:3.7.1-", "a/etcd:3.7.1-a_b",
+        "a/etcd:3.7.1-stele.2027.01.09", "a/etcd:3.7.1-stele@sha256:01"}) {
     EXPECT_FALSE(CheckImage(image).ok()) << image;
   }
 }
