@@ -166,6 +166,11 @@ class KubeletTest(unittest.TestCase):
         store.apply("auth.rbac.existingSecret=store-etcd")
         store.settle(1)
         self.assertEqual(store.secret(), store.password)
+        store.kubectl("delete", "secret", "store-etcd")
+        store.kubectl("create", "secret", "generic", "store-etcd",
+                      "--from-literal=etcd-root-password=recreated")
+        store.password = "recreated"
+        eventually(lambda: store.stele("get", "0").returncode == 0, limit=240, pause=2)
 
     def expect_writes(self, store, writes, size):
         acknowledged = {str(i) for i, is_ok in enumerate(writes.results) if is_ok}

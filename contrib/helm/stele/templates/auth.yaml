@@ -31,8 +31,10 @@ metadata:
     kubernetes.io/description: >-
       Each rendering makes up another password, so Kubernetes must refuse to change this Secret.
       To apply the chart again, set auth.rbac.existingSecret={{ $fullname }}.
-      For another password, use a Secret with a new name: pods do not notice if this one is recreated.
-immutable: true
+{{- /* A Secret's type cannot change. Unlike with `immutable`, the kubelet keeps watching it. */}}
+type: stele/generated-{{ randAlphaNum 12 | lower }}
+{{- else }}
+type: {{ lookup "v1" "Secret" .Release.Namespace $fullname | dig "type" "Opaque" }}
 {{- end }}
 data:
   {{ $wanted.passwordKey }}: {{ quote $password }}
