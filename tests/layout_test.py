@@ -36,6 +36,7 @@ ALLOWED = {
     "base/pki/": f"base/(pki|text)/|{BASE}",
     "base/http/": f"base/http/|{BASE}",
     "base/curl/": "base/curl/",
+    "storage/state_machine/apply_access": f"storage/|raft/|base/pki/|{BASE}",
     "storage/(?!member/|archive/)": f"storage/|raft/|{BASE}",
     "storage/|server/": "(?!base/http/)",
     "client/": f"client/|{BASE}",

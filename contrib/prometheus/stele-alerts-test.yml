@@ -558,6 +558,29 @@ tests:
   - eval_time: 40m
     alertname: SteleUnprotected
     exp_alerts: []
+- name: SteleKeysExposed, with its cause
+  interval: 1m
+  input_series:
+  - series: stele_finding{instance="a:2379",job="stele",kind="ca-exposed"}
+    values: '1x80'
+  alert_rule_test:
+  - eval_time: 70m
+    alertname: SteleKeysExposed
+    exp_alerts:
+    - exp_labels:
+        job: stele
+        severity: warning
+      exp_annotations:
+        summary: "stele: a removed member had the keys of the CAs, which have not been rotated"
+- name: SteleKeysExposed, without
+  interval: 1m
+  input_series:
+  - series: stele_finding{instance="a:2379",job="stele",kind="ca-exposed"}
+    values: '1x30 0x50'
+  alert_rule_test:
+  - eval_time: 70m
+    alertname: SteleKeysExposed
+    exp_alerts: []
 - name: SteleNoSpare, with its cause
   interval: 1m
   input_series:

@@ -181,6 +181,14 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: authentication is off by accident, or the adoption of managed TLS is unfinished"
 
+      - alert: SteleKeysExposed
+        expr: max by (job) (stele_finding{kind="ca-exposed"}) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.job }}: a removed member had the keys of the CAs, which have not been rotated"
+
       - alert: SteleNoSpare
         expr: max by (job) (stele_finding{kind="no-spare"}) > 0
         for: 10m

@@ -28,6 +28,7 @@ void NoteOwnConnection(const GlobalFlags& values, const FlagSet& flags) {
                          word("discovery-srv", values.discovery_srv) +
                          word("discovery-srv-name", values.discovery_srv_name) +
                          word("cacert", values.cacert) +
+                         word("tls-server-name", values.tls_server_name) +
                          word("insecure-transport", truth(values.insecure_transport)) +
                          word("insecure-skip-tls-verify", truth(values.insecure_skip_tls_verify));
   NotedWords().credentials = word("cert", values.cert) + word("key", values.key) +

@@ -95,6 +95,8 @@ void GlobalFlags::Register(FlagSet& flags) {
   flags.Add("max-request-bytes", &max_request_bytes,
             "Accepted for compatibility with etcdctl; the server's limit applies");
   flags.Add("password", &password, "Password of --user, which then holds only the name");
+  flags.Add("tls-server-name", &tls_server_name,
+            "Verify server certificates against this name, as behind a forwarded port");
   flags.Add("user", &user, "name[:password] of the user; prompts for a missing password");
   flags.Add("write-out", &write_out, "Output format: fields, json, protobuf, simple or table");
   flags.Shorthand('w');
@@ -138,7 +140,8 @@ client::TlsOptions GlobalFlags::Tls() const {
           .key_file = key,
           .skip_verify = insecure_skip_tls_verify,
           .for_bare_endpoints = !insecure_transport,
-          .server_name = insecure_discovery ? "" : discovery_srv};
+          .server_name =
+              insecure_discovery || !tls_server_name.empty() ? tls_server_name : discovery_srv};
 }
 
 absl::Status GlobalFlags::PrepareForServers() {

@@ -38,6 +38,7 @@ struct GlobalFlags {
   bool insecure_skip_tls_verify = false;
   bool insecure_discovery = true;
   std::string cacert;
+  std::string tls_server_name;
   std::string cert;
   std::string key;
   std::string user;

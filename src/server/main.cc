@@ -20,6 +20,7 @@
 
 #include "absl/time/clock.h"
 #include "spdlog/spdlog.h"
+#include "src/server/enrolment/secure_start.h"
 #include "src/server/flags/command_line.h"
 #include "src/server/front/grpc_headers.h"
 #include "src/server/import/import_check.h"
@@ -175,9 +176,9 @@ bool TakeRestartMark() {
   return is_restart;
 }
 
-int ReportRemoval(const stele::server::Node& node, const stele::server::Options& options) {
+int ReportRemoval(const std::string& message, const stele::server::Options& options) {
   stele::server::StopLogging();
-  std::fprintf(stderr, "steled: %s\n", node.RemovedMessage().c_str());
+  std::fprintf(stderr, "steled: %s\n", message.c_str());
   return options.removed_exit_code;
 }
 
@@ -232,7 +233,8 @@ int EndRemoved(stele::server::Node& node, const stele::server::Options& options,
     replacement.set_stop_signal(PendingStopSignal());
     replacement.Ask();
   }
-  return ReportRemoval(node, options);
+  // A member that was stopped while it asked to return needs its keys at the next start.
+  return ReportRemoval(StopAsked() ? node.RemovedMessage() : node.EraseKeys(), options);
 }
 
 struct Daemon {
@@ -294,7 +296,9 @@ int main(int argc, char** argv) {
   const absl::Status status = Start(command_line->options, &replacement, &daemon);
   if (!daemon.node) {
     if (absl::IsCancelled(status)) DieOf(PendingStopSignal());
-    return FailToStart(Describe(command_line->options, status));
+    const std::string message = Describe(command_line->options, status);
+    return status == stele::server::ErasedError() ? ReportRemoval(message, command_line->options)
+                                                  : FailToStart(message);
   }
   stele::server::Node& node = *daemon.node;
   const stele::server::Options& options = daemon.configuration.options;
@@ -335,7 +339,7 @@ int main(int argc, char** argv) {
   spdlog::info("stopped");
   may_return = !is_asked_to_stop;
   if (may_return) return EndRemoved(node, options, replacement);
-  if (node.lifecycle().removed()) return ReportRemoval(node, options);
+  if (node.lifecycle().removed()) return ReportRemoval(node.RemovedMessage(), options);
   stele::server::StopLogging();
   DieOf(signal_number);
 }

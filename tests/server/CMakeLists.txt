@@ -44,7 +44,8 @@ stele_test(stele_joining_test
   SOURCES enrolment/pki_test.cc start/start_plan_test.cc follow/switch_rules_test.cc
           follow/source_rules_test.cc membership/own_removal_test.cc membership/spares_test.cc
           membership/stopping_pod_test.cc start/admission_steps_test.cc follow/fallback_steps_test.cc
-  LIBS stele_enrolment stele_follow stele_membership
+          enrolment/access_apply_test.cc
+  LIBS stele_engine_mem stele_enrolment stele_follow stele_membership
   PLANTING_CASES *.TheRulesCatchPlantedBugs)
 add_subdirectory(auth)
 add_subdirectory(watch)

@@ -71,6 +71,8 @@ restore:
   from: ""
   to: latest
   archiveId: ""
+  # Restore the users of the point instead of the newest, as with --old-users.
+  oldUsers: false
 
 auth:
   rbac:

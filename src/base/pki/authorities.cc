@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "absl/strings/ascii.h"
 #include "src/base/managed_authority.h"
 #include "src/base/pki/certificate.h"
 #include "src/base/pki/setting_names.h"
@@ -10,6 +11,22 @@
 namespace stele::pki {
 
 using stelepb::Authorities;
+
+namespace {
+
+constexpr std::size_t kAgentIdDigits = 12;
+
+bool OutlivesExpiry(const stelepb::ClientRecord& record, const std::string& id) {
+  return record.user().starts_with("agent-") &&
+         record.user().ends_with("-" + id.substr(0, kAgentIdDigits));
+}
+
+absl::Status ExpiredError() {
+  return absl::PermissionDeniedError(
+      "this certificate has expired; an operator can admit its user again with `stele cert issue`");
+}
+
+}  // namespace
 
 absl::Status NewAuthority(absl::Time now, stelepb::Authority* authority,
                           stelepb::AuthorityKeys* keys) {
@@ -34,6 +51,11 @@ absl::Status CheckLifetime(absl::Duration lifetime) {
 
 std::string IdOf(const stelepb::Authority& authority) {
   return DigestOf(authority.client_certificate());
+}
+
+bool NamesAuthority(const Authorities& authorities, const std::string& authority_id) {
+  return authority_id == IdOf(authorities.current()) ||
+         (authorities.has_next() && authority_id == IdOf(authorities.next()));
 }
 
 const stelepb::Authority& SignerOfClients(const Authorities& authorities) {
@@ -94,7 +116,7 @@ absl::Status RevokedError() {
 }
 
 absl::StatusOr<std::string> FindClient(const Registry& registry, const std::string& key_id,
-                                       const std::string& certificate) {
+                                       const std::string& certificate, absl::Time now) {
   const absl::StatusOr<CertificateFacts> facts = Describe(certificate);
   const bool is_of_key = facts.ok() && facts->key_id == key_id;
   if (registry.revoked.ids.contains(key_id) ||
@@ -103,17 +125,42 @@ absl::StatusOr<std::string> FindClient(const Registry& registry, const std::stri
   }
   if (is_of_key && registry.clients.contains(kClientsPrefix + facts->client.id) &&
       IsOwnCertificate(registry.authorities, certificate)) {
-    return facts->client.id;
+    const std::string& id = facts->client.id;
+    if (facts->expires > now || OutlivesExpiry(registry.clients.at(kClientsPrefix + id), id)) {
+      return id;
+    }
+    return ExpiredError();
   }
   for (const auto& [name, record] : registry.clients) {
     std::string id = IdOfClientSetting(name);
     if ((record.key_id().empty() ? id : record.key_id()) != key_id) continue;
     if (registry.revoked.ids.contains(id)) return RevokedError();
+    const bool has_expired =
+        record.expires_ms() != 0 && absl::FromUnixMillis(record.expires_ms()) <= now;
+    if (has_expired && !OutlivesExpiry(record, id)) return ExpiredError();
     return id;
   }
   return absl::NotFoundError(
       "the cluster does not know this key; get a certificate with `stele cert issue`, or a "
       "token for an agent with `stele member invite --agent`");
+}
+
+std::string AgentUser(const std::string& host, const std::string& id) {
+  std::string name = host.substr(0, 40);
+  std::ranges::replace_if(
+      name, [](unsigned char c) { return !absl::ascii_isalnum(c) && c != '.'; }, '-');
+  return absl::StrCat("agent-", name, "-", id.substr(0, kAgentIdDigits));
+}
+
+std::vector<std::string> RemovedKeyHolders(const Registry& registry) {
+  std::vector<std::string> names;
+  for (const auto& [setting, revocation] : registry.revocations) {
+    if (!revocation.removed_member().empty() &&
+        NamesAuthority(registry.authorities, revocation.authority_id())) {
+      names.push_back(revocation.removed_member());
+    }
+  }
+  return names;
 }
 
 absl::Duration PauseBeforeNextStep(const Registry& registry) {

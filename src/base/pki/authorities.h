@@ -28,6 +28,7 @@ absl::Status CheckLifetime(absl::Duration lifetime);
 
 // What a token pins.
 std::string IdOf(const stelepb::Authority& authority);
+bool NamesAuthority(const stelepb::Authorities& authorities, const std::string& authority_id);
 
 const stelepb::Authority& SignerOfClients(const stelepb::Authorities& authorities);
 const stelepb::Authority& SignerOfMembers(const stelepb::Authorities& authorities);
@@ -65,10 +66,18 @@ bool IsOwnCertificate(const stelepb::Authorities& authorities, const std::string
 
 // The ID under which the holder of this key gets certificates. It must have a certificate from a
 // trusted CA, or else the newest key of the ID. NotFound: it has neither. PermissionDenied:
-// revoked.
+// revoked, or expired at `now`. An agent's certificate belongs to its host, which may have been
+// switched off, so its expiry does not count.
 absl::StatusOr<std::string> FindClient(const Registry& registry, const std::string& key_id,
-                                       const std::string& certificate);
+                                       const std::string& certificate,
+                                       absl::Time now = absl::InfinitePast());
 absl::Status RevokedError();
+
+// The ID is part of the name, so that a host cannot choose to be an existing user.
+std::string AgentUser(const std::string& host, const std::string& id);
+
+// The names of the removed members that had the keys of a CA which is still trusted.
+std::vector<std::string> RemovedKeyHolders(const Registry& registry);
 
 // How long a rotation stays at its step once it waits for nobody.
 absl::Duration PauseBeforeNextStep(const Registry& registry);

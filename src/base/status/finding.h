@@ -131,6 +131,11 @@ inline constexpr auto kKinds = std::to_array<KindRow>({
     // (secure_cluster.md).
     // Alert: SteleUnprotected
     {"unprotected", KindRow::kProblem, KindRow::kMember},
+    // A member was removed or replaced by a spare, and its disk had the keys of the cluster's CAs.
+    // Action: Rotate the CAs (certificates.md#rotate-the-cas), unless a replaced machine will
+    // return.
+    // Alert: SteleKeysExposed
+    {"ca-exposed", KindRow::kProblem, KindRow::kMember},
     // A silent voter has not been replaced by a spare (membership.md#spares) yet.
     // Action: Wait, or remove the obstacle that is named.
     // Alert: SteleMembersDown

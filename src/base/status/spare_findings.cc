@@ -1,10 +1,13 @@
 #include "src/base/status/spare_findings.h"
 
 #include <algorithm>
+#include <set>
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/time/time.h"
+#include "src/base/text/printable.h"
 
 namespace stele::status {
 namespace {
@@ -89,12 +92,20 @@ std::vector<Finding> SpareFindings(const Survey& survey) {
 std::vector<Finding> IssuedCertificateFindings(const Survey& survey) {
   bool rotates = false;
   std::int64_t expiring = 0;
+  std::set<std::string> removed;
   for (const MemberState& member : survey.members) {
     if (!member.report) continue;
     rotates |= member.report->rotates_authorities();
     expiring = std::max(expiring, member.report->expiring_client_certificates());
+    removed.insert_range(member.report->removed_key_holders());
   }
   std::vector<Finding> findings;
+  if (!removed.empty()) {
+    findings.push_back(Found(
+        "ca-exposed", "",
+        "removed members had the keys of the CAs: " + text::Printable(absl::StrJoin(removed, ", ")),
+        "stele cert rotate-ca"));
+  }
   if (rotates) {
     findings.push_back(Found("ca-rotation", "", "the CAs are being rotated", "stele cert status"));
   }
@@ -102,7 +113,8 @@ std::vector<Finding> IssuedCertificateFindings(const Survey& survey) {
     findings.push_back(
         Found("client-certificates", "",
               absl::StrCat("client certificates that have expired or will soon: ", expiring),
-              "stele cert status; then stele cert renew DIR, or stele cert forget USER"));
+              "stele cert status; then stele cert renew DIR, or after the expiry stele cert issue "
+              "USER, or stele cert forget USER"));
   }
   return findings;
 }

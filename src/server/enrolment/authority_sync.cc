@@ -101,10 +101,19 @@ absl::Status AuthoritySync::FollowMembers(const storage::ReadView& view) {
 }
 
 absl::Status AuthoritySync::FollowRevocations(const storage::ReadView& view) {
-  pki::Revocations revoked = pki::Registry::Of(view.Settings(pki::kRevocationsPrefix)).revoked;
-  if (revoked == revoked_ && !root_certificate_id_.empty()) return absl::OkStatus();
-  STELE_TRY_ASSIGN(const std::string id, member_.FollowRevocations(revoked));
-  revoked_ = std::move(revoked);
+  // A removed member must not replace the pki/root that its removal has revoked.
+  if (!HasMember(view.Members(), {replica_.facts->member_id()})) return absl::OkStatus();
+  pki::Registry registry = pki::Registry::Of(view.Settings(pki::kRevocationsPrefix));
+  if (registry.revoked == revoked_ && !root_certificate_id_.empty()) return absl::OkStatus();
+  STELE_TRY_ASSIGN(const std::string former_id, member_.FollowRevocations(revoked_));
+  // The disk of a member that a spare had replaced is in the cluster again, with its keys.
+  const auto own = registry.revocations.find(pki::kRevokedIdsPrefix + former_id);
+  if (own != registry.revocations.end() && !own->second.removed_member().empty()) {
+    own->second.clear_removed_member();
+    STELE_TRY(replica_.Put(own->first, own->second.SerializeAsString()));
+  }
+  STELE_TRY_ASSIGN(const std::string id, member_.FollowRevocations(registry.revoked));
+  revoked_ = std::move(registry.revoked);
   if (std::exchange(root_certificate_id_, id) != id) confirmed_version_ = 0;
   return absl::OkStatus();
 }
@@ -115,8 +124,8 @@ absl::Status AuthoritySync::Publish(const pki::Registry& registry) {
   own.set_cluster_id(replica_.facts->cluster_id());
   absl::Status status;
   // The archived CAs may be a step of a rotation behind the store.
-  if (!NamesAuthority(registry.authorities, pki::IdOf(own.current())) &&
-      !NamesAuthority(own, pki::IdOf(registry.authorities.current()))) {
+  if (!pki::NamesAuthority(registry.authorities, pki::IdOf(own.current())) &&
+      !pki::NamesAuthority(own, pki::IdOf(registry.authorities.current()))) {
     for (const auto& [name, client] : registry.clients) {
       if (status.ok()) status = replica_.Remove(name);
     }
@@ -222,7 +231,7 @@ absl::Status AuthoritySync::RemoveStale(const pki::Registry& registry,
   }
   for (const auto& [name, revocation] : registry.revocations) {
     if (registry.revocations.size() > kKeptRevocations &&
-        !NamesAuthority(registry.authorities, revocation.authority_id())) {
+        !pki::NamesAuthority(registry.authorities, revocation.authority_id())) {
       stale.insert(name);
     }
   }

@@ -1,9 +1,7 @@
 #include "src/server/enrolment/join_service.h"
 
-#include <algorithm>
 #include <utility>
 
-#include "absl/strings/ascii.h"
 #include "absl/time/clock.h"
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
@@ -29,14 +27,6 @@ absl::Status TokenRefused(const std::string& why) {
 // Errors that another attempt or another member may not have.
 absl::Status Transient(const absl::Status& status) {
   return status.ok() ? status : absl::UnavailableError(status.message());
-}
-
-// The key is part of the name, so that a host cannot choose to be an existing user.
-std::string AgentUser(const std::string& host, const std::string& key_id) {
-  std::string name = host.substr(0, 40);
-  std::ranges::replace_if(
-      name, [](unsigned char c) { return !absl::ascii_isalnum(c) && c != '.'; }, '-');
-  return fmt::format("agent-{}-{}", name, key_id.substr(0, 12));
 }
 
 }  // namespace
@@ -148,7 +138,7 @@ absl::Status JoinService::EnrolAgent(const Caller& caller) const {
   STELE_TRY(UseToken(caller, own_id));
   stelepb::ClientRecord record;
   if (own_id != caller.key_id) record.set_key_id(caller.key_id);
-  record.set_user(AgentUser(caller.request.name(), own_id));
+  record.set_user(pki::AgentUser(caller.request.name(), own_id));
   record.set_lifetime_s(caller.authorities.lifetime_s());
   absl::Status status = AddUserWithRole(replica_, record.user(), "", pki::kAgentRole);
   if (status.ok()) {
@@ -182,13 +172,13 @@ absl::Status JoinService::NoteInUse(const Caller& caller, const std::string& id,
 
 absl::StatusOr<std::string> JoinService::Renew(const Caller& caller) const {
   const pki::Registry registry = pki::Registry::Of(caller.view->Settings("pki/"));
-  const auto id = pki::FindClient(registry, caller.key_id, caller.request.certificate());
+  const absl::Time now = absl::Now();
+  const auto id = pki::FindClient(registry, caller.key_id, caller.request.certificate(), now);
   if (!id.ok()) return absl::PermissionDeniedError(id.status().message());
   const stelepb::ClientRecord& record = registry.clients.at(pki::kClientsPrefix + *id);
   const stelepb::Authority& signer = pki::SignerOfClients(caller.authorities);
   const std::string& in_use = caller.request.certificate();
   const absl::StatusOr<pki::CertificateFacts> facts = pki::Describe(in_use);
-  const absl::Time now = absl::Now();
   if (facts.ok() && facts->key_id == caller.key_id && facts->name == record.user() &&
       pki::IsSignedBy(in_use, signer.client_certificate()) &&
       !pki::IsDue(*facts, now, kClientRenewalShare)) {

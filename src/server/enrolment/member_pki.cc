@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <system_error>
 #include <utility>
 
 #include "absl/time/clock.h"
@@ -37,7 +38,7 @@ absl::StatusOr<stelepb::Enrolment> ReadEnrolment(const std::string& directory) {
     return absl::FailedPreconditionError(path + ": was written by a newer release of Stele");
   }
   if (!is_parsed || state.format() == 0 ||
-      KeysOf(state, state.authorities().current()) == nullptr) {
+      (!state.is_erased() && KeysOf(state, state.authorities().current()) == nullptr)) {
     return absl::FailedPreconditionError(
         path + ": is damaged. Move it away, and start with --join and a new token");
   }
@@ -82,6 +83,7 @@ stelepb::Enrolment MemberPki::state() const {
 
 absl::Status MemberPki::Update(absl::FunctionRef<void(stelepb::Enrolment*)> change) {
   const std::lock_guard lock(mutex_);
+  if (state_.is_erased()) return absl::CancelledError("the member was removed");
   stelepb::Enrolment next = state_;
   change(&next);
   STELE_TRY(pki::WritePrivateFile(directory_ + "/state", next.SerializeAsString()));
@@ -97,6 +99,22 @@ absl::StatusOr<std::string> MemberPki::FollowRevocations(pki::Revocations revoke
   const auto facts = pki::Describe(pki::ReadPrivateFile(root.certificate()).value_or(""));
   if (!facts.ok()) return Prefix(root.certificate() + ": ", facts.status());
   return facts->client.id;
+}
+
+absl::Status MemberPki::Erase() {
+  renewal_.reset();
+  const std::lock_guard lock(mutex_);
+  state_.Clear();
+  state_.set_format(kEnrolmentFormat);
+  state_.set_is_erased(true);
+  // The file stays, so that the next start neither makes new CAs nor serves without TLS.
+  absl::Status status = pki::WritePrivateFile(directory_ + "/state", state_.SerializeAsString());
+  std::error_code error;
+  for (const auto& entry : std::filesystem::directory_iterator(directory_, error)) {
+    if (!error && entry.path().filename() != "state") std::filesystem::remove_all(entry, error);
+  }
+  if (error) status.Update(absl::UnknownError(directory_ + ": " + error.message()));
+  return status;
 }
 
 absl::Status MemberPki::WriteFiles() const {

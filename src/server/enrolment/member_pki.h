@@ -55,6 +55,9 @@ class MemberPki {
   // Replaces root's certificate with one of a new ID if it is revoked. Returns the ID in use.
   absl::StatusOr<std::string> FollowRevocations(pki::Revocations revoked);
 
+  // Deletes all keys and certificates. Call it last, once the member's removal is final.
+  absl::Status Erase();
+
  private:
   MemberPki(std::string directory, pki::Address address, std::vector<std::string> more_hosts);
   // REQUIRES: mutex_ is held

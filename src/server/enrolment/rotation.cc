@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "src/base/pki/certificate.h"
-#include "src/base/pki/setting_names.h"
 #include "src/raft/check.h"
 #include "src/server/enrolment/member_pki.h"
 #include "src/server/runtime/mutation.h"
@@ -42,32 +41,11 @@ RotationMove PlanRotation(const pki::Registry& registry,
   return missing > missing_max || awaits_client ? RotationMove::kWait : RotationMove::kNextStep;
 }
 
-bool NamesAuthority(const stelepb::Authorities& authorities, const std::string& authority_id) {
-  return authority_id == pki::IdOf(authorities.current()) ||
-         (authorities.has_next() && authority_id == pki::IdOf(authorities.next()));
-}
-
-std::set<std::string> RenewedIds(const pki::Registry& registry,
-                                 const std::vector<stelepb::MemberRecord>& members) {
-  std::set<std::string> ids;
-  for (const auto& [name, client] : registry.clients) {
-    if (NamesAuthority(registry.authorities, client.authority_id())) {
-      ids.insert(pki::IdOfClientSetting(name));
-    }
-  }
-  for (const stelepb::MemberRecord& member : members) {
-    const auto root = registry.root_certificate_ids.find(
-        pki::MemberSetting(pki::kConfirmationsPrefix, member.id()));
-    if (root != registry.root_certificate_ids.end()) ids.insert(root->second);
-  }
-  return ids;
-}
-
 void FollowAuthorities(const stelepb::Authorities& authorities, stelepb::Enrolment* state) {
   *state->mutable_authorities() = authorities;
   auto& keys = *state->mutable_keys();
   const auto is_unused = [&authorities](const stelepb::AuthorityKeys& each) {
-    return !NamesAuthority(authorities, each.authority_id());
+    return !pki::NamesAuthority(authorities, each.authority_id());
   };
   keys.erase(std::remove_if(keys.begin(), keys.end(), is_unused), keys.end());
   STELE_CHECK(KeysOf(*state, authorities.current()) != nullptr);

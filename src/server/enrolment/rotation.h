@@ -2,8 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <set>
-#include <string>
 #include <vector>
 
 #include "absl/time/time.h"
@@ -18,12 +16,6 @@ enum class RotationMove : std::uint8_t { kWait, kMakeNextAuthority, kNextStep };
 RotationMove PlanRotation(const pki::Registry& registry,
                           const std::vector<stelepb::MemberRecord>& members, bool has_keys,
                           absl::Time now);
-
-bool NamesAuthority(const stelepb::Authorities& authorities, const std::string& authority_id);
-
-// The IDs of the clients, and of the members' pki/root, that have a certificate from a trusted CA.
-std::set<std::string> RenewedIds(const pki::Registry& registry,
-                                 const std::vector<stelepb::MemberRecord>& members);
 
 // Makes a member's state follow the cluster's CAs, and drops the keys of all others.
 // REQUIRES: the state has their keys.

@@ -230,6 +230,13 @@ void SetCluster(const stelepb::Enrolment& state, Options* options) {
 
 }  // namespace
 
+absl::Status ErasedError() {
+  return BadStart(
+      "the member has been permanently removed from the cluster, and has erased its keys. To add "
+      "this host again, move its data directory away, and start with --join and a token from "
+      "`stele member invite`");
+}
+
 absl::StatusOr<Configuration> StartSecurely(Options options, const SecureStart& start) {
   const std::string directory = PkiDirectory(options.data_dir);
   const bool has_state = start.files->Exists(directory + "/state");
@@ -251,6 +258,8 @@ absl::StatusOr<Configuration> StartSecurely(Options options, const SecureStart& 
   const absl::StatusOr<stelepb::Enrolment> stored = ReadEnrolment(directory);
   if (!stored.ok() && !absl::IsNotFound(stored.status())) return stored.status();
   stelepb::Enrolment state = stored.value_or(stelepb::Enrolment());
+  if (state.is_erased() && !LacksMemberData(options.data_dir)) return ErasedError();
+  state.clear_is_erased();
   STELE_TRY(PlaceMember(given, &options, &state, &more_hosts));
   absl::Status status = start.check_addresses(options);
   if (!status.ok()) {

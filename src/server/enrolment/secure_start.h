@@ -35,4 +35,7 @@ absl::StatusOr<Configuration> StartSecurely(Options options, const SecureStart& 
 // HOST:PORT of the join port.
 std::string JoinListenAddress(const pki::Address& address);
 
+// The error of StartSecurely after MemberPki::Erase.
+absl::Status ErasedError();
+
 }  // namespace stele::server

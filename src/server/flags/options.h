@@ -134,7 +134,7 @@ struct Options {
   std::vector<std::string> peer_cert_allowed_cns;
   bool peer_auto_tls = false;
   bool peer_skip_client_san_verification = false;
-  bool peer_strict_certificates = false;
+  bool peer_strict_certificates = true;
   std::uint64_t self_signed_cert_validity_years = 0;
   std::vector<std::string> cipher_suites;
   std::string tls_min_version;

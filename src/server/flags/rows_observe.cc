@@ -50,9 +50,10 @@ FlagGroup MonitoringFlags() {
           Works("listen-metrics-urls", FlagKind::kUrls, "", &Options::listen_metrics_urls,
                 "Additional URLs that serve /metrics, /health, /livez and /readyz, even before the "
                 "member is ready."),
-          Works(
-              "stele-metrics-hide-names", FlagKind::kBool, "false", &Options::metrics_hide_names,
-              "Serve the metrics that name a key prefix or a user only on --listen-metrics-urls."),
+          Works("stele-metrics-hide-names", FlagKind::kBool, "false", &Options::metrics_hide_names,
+                "Serve the metrics that name a key prefix or a user only on --listen-metrics-urls; "
+                "false serves them on all ports. Unless the flag is given, no port serves them "
+                "while authentication is on."),
           Works("metrics", FlagKind::kText, "basic", &Options::metrics,
                 "'extensive' adds request latency histograms per method to /metrics."),
           Ignored("enable-pprof", FlagKind::kBool, "false",

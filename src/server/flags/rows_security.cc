@@ -78,13 +78,16 @@ FlagGroup SecurityFlags() {
                 "Generate a self-signed certificate for peer URLs if --peer-cert-file is not set. "
                 "This encrypts peer traffic but does not authenticate peers.")
               .Former("peer-transport-security.auto-tls"),
-          Works("peer-strict-certificates", FlagKind::kBool, "false",
+          Works("peer-strict-certificates", FlagKind::kBool, "true",
                 &Options::peer_strict_certificates,
                 "Refuse peers with a partial wildcard, the usage msSGC or an issuer without "
-                "basicConstraints, as etcd does. Without it they cause a warning."),
+                "basicConstraints, as etcd does. Unless the flag is given, an upgraded cluster "
+                "begins "
+                "that with `stele cluster finalize`."),
           Works("peer-skip-client-san-verification", FlagKind::kBool, "false",
                 &Options::peer_skip_client_san_verification,
-                "Do not compare the IP addresses in a peer's certificate with its source address.")
+                "Do not compare the names in a peer's certificate with its source address and its "
+                "peer URLs.")
               .Former("experimental-peer-skip-client-san-verification,"
                       "client-transport-security.skip-client-san-verification,"
                       "peer-transport-security.skip-client-san-verification"),

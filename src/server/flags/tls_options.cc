@@ -148,6 +148,12 @@ std::vector<std::string> HostsOf(const std::vector<std::string>& some,
   return hosts;
 }
 
+TlsPolicy::StrictWithPeers StrictnessOf(const Options& options) {
+  using enum TlsPolicy::StrictWithPeers;
+  if (!options.peer_strict_certificates) return kNever;
+  return options.Given("peer-strict-certificates") ? kAlways : kWhenEnforced;
+}
+
 TlsPolicy PolicyOf(const Options& options, const Side& side, const char* name) {
   return {.name = name,
           .certificate = {side.prefix + "cert-file", side.certificate},
@@ -161,7 +167,7 @@ TlsPolicy PolicyOf(const Options& options, const Side& side, const char* name) {
           .min_version = VersionOf(options.tls_min_version),
           .max_version = VersionOf(options.tls_max_version),
           .cipher_suites = options.cipher_suites,
-          .is_strict_with_peers = options.peer_strict_certificates};
+          .strict_with_peers = StrictnessOf(options)};
 }
 
 }  // namespace

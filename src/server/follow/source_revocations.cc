@@ -1,6 +1,5 @@
 #include "src/server/follow/source_revocations.h"
 
-#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -8,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/stele.pb.h"
 #include "spdlog/spdlog.h"
-#include "src/base/pki/authorities.h"
+#include "src/base/pki/revocation_changes.h"
 #include "src/base/pki/setting_names.h"
 #include "src/base/status_macros.h"
 
@@ -26,24 +25,14 @@ absl::Status RevokeHere(const FollowMember& member, const std::string& user,
   spdlog::info("follow: revoking the certificates of {}, as the source has", user);
   const BlockingReplica& replica = member.replica;
   const pki::Registry here = pki::Registry::Of(member.View()->Settings("pki/"));
-  const stelepb::Authorities& authorities = here.authorities;
-  stelepb::Revocation revocation;
-  revocation.set_user(user);
-  revocation.set_authority_id(
-      pki::IdOf(authorities.has_next() ? authorities.next() : authorities.current()));
-  // The IDs come first, or one of them could be renewed into the new generation.
-  for (const auto& [name, record] : here.clients) {
-    if (record.user() != user) continue;
-    revocation.set_key_id(record.key_id());
-    STELE_TRY(replica.Put(pki::kRevokedIdsPrefix + pki::IdOfClientSetting(name),
-                          revocation.SerializeAsString()));
-    STELE_TRY(replica.Remove(name));
+  const pki::SettingChanges changes = pki::RevocationOfUser(here, user, generation);
+  const std::string copy = CopiesPrefix(member.Plan().source_cluster_id()) + user;
+  STELE_TRY(replica.Put(copy, changes.back().value()));
+  for (const stelepb::SettingChange& change : changes) {
+    STELE_TRY(change.remove() ? replica.Remove(change.name())
+                              : replica.Put(change.name(), change.value()));
   }
-  revocation.clear_key_id();
-  revocation.set_generation(std::max(generation, here.revoked.GenerationOf(user) + 1));
-  const std::string value = revocation.SerializeAsString();
-  STELE_TRY(replica.Put(CopiesPrefix(member.Plan().source_cluster_id()) + user, value));
-  return replica.Put(pki::kRevokedUsersPrefix + user, value);
+  return absl::OkStatus();
 }
 
 // The generations of the source's revocations under this prefix, by user.

@@ -49,7 +49,7 @@ void HttpEndpoints::Answer(const HttpRequest& request, bool shows_names, HttpRes
   HttpResponse response;
   response.content_type = "text/plain; version=0.0.4; charset=utf-8";
   MetricValues values = metrics_();
-  if (!shows_names) values.quotas = nullptr;
+  values.hides_names |= !shows_names;
   response.body = MetricsText(values);
   respond(std::move(response));
 }

@@ -70,6 +70,8 @@ void FillReport(const MetricValues& values, stelepb::ReportResponse* report) {
   report->set_peer_certificate_end_ms(unix_ms(values.peer_certificate_end));
   report->set_renews_certificates(values.renews_certificates);
   report->set_is_open_by_accident(values.lacks_protection);
+  for (const std::string& name : values.removed_key_holders) report->add_removed_key_holders(name);
+  for (const std::string& text : values.peer_complaints) report->add_peer_complaints(text);
   report->set_rotates_authorities(values.rotates_authorities);
   report->set_expiring_client_certificates(values.expiring_client_certificates);
   if (values.spares != nullptr) *report->mutable_spares() = *values.spares;

@@ -412,7 +412,7 @@ std::string MetricsText(const MetricValues& values) {
   AddOwn(values, &families);
   AddBackupMetrics(values.backup ? *values.backup : stelepb::BackupReport(), &families);
   AddFollowMetrics(values.follow, &families);
-  if (values.quotas != nullptr) AddQuotaMetrics(*values.quotas, &families);
+  if (values.quotas != nullptr && !values.hides_names) AddQuotaMetrics(*values.quotas, &families);
   AddFindingMetrics(values, &families);
   AddProcessMetrics(&families);
   AddCallMetrics(*values.methods, values.fronts, values.extensive, &families);

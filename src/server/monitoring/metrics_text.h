@@ -107,6 +107,9 @@ struct MetricValues {
   std::shared_ptr<const stelepb::SpareReport> spares;  // may be null
   bool lacks_spare = false;
   bool lacks_protection = false;
+  std::vector<std::string> removed_key_holders;
+  std::vector<std::string> peer_complaints;
+  bool hides_names = false;  // of key prefixes and users
   std::uint64_t replacements = 0;
   std::uint64_t answer_bytes = 0;
   const LimitHits* limit_hits = nullptr;

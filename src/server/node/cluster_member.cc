@@ -140,6 +140,7 @@ Replica::Outputs ClusterMember::ReplicaOutputs() {
 void ClusterMember::OnSettingsChanged() {
   replica_->proposals().FollowApplyRules(*replica_->View(), replica_->member_id());
   replacer_->OnSettingsChanged();
+  peers_->FollowFinalization();
 }
 
 void ClusterMember::AttachThreads() {

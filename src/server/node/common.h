@@ -11,6 +11,7 @@
 #include "src/server/rpc/answer_memory.h"
 #include "src/server/runtime/host.h"
 #include "src/server/runtime/open_files.h"
+#include "src/server/tls/peer_certificates.h"
 #include "src/storage/state_machine/apply_rules.h"
 
 namespace stele::server {
@@ -26,6 +27,7 @@ struct Common {
   const std::shared_ptr<LimitHits> limit_hits = std::make_shared<LimitHits>();
   const std::shared_ptr<AnswerMemory> answer_memory =
       std::make_shared<AnswerMemory>(resource_limits.memory_bytes);
+  const std::shared_ptr<PeerCertificates> peer_certificates = std::make_shared<PeerCertificates>();
   // What the member announces. The simulator lowers it to stand in for an earlier release.
   const storage::ApplyRule apply_rule = storage::kNewestApplyRule;
 };

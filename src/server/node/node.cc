@@ -8,6 +8,7 @@
 #include "src/base/prefix.h"
 #include "src/base/status_macros.h"
 #include "src/server/enrolment/initial_auth.h"
+#include "src/server/enrolment/secure_start.h"
 #include "src/server/flags/feature_gates.h"
 #include "src/server/flags/tls_options.h"
 #include "src/server/follow/grpc_source.h"
@@ -135,6 +136,15 @@ absl::Status Node::PrepareCluster() {
 
 bool Node::Return(const std::function<bool()>& give_up) {
   return WaitWhileScaledDown(common_.options, common_.host, give_up) && member_->Return(give_up);
+}
+
+std::string Node::EraseKeys() {
+  if (pki_ == nullptr) return RemovedMessage();
+  join_port_.reset();
+  const absl::Status erased = pki_->Erase();
+  if (erased.ok()) return std::string(ErasedError().message());
+  spdlog::error("cannot erase the keys; delete them yourself: {}", std::string(erased.message()));
+  return RemovedMessage();
 }
 
 void Node::LeaveIfScaledDown() {
@@ -273,9 +283,13 @@ void Node::AddClusterValues(const storage::ReadView& view, MetricValues* values)
   // An observer has the users of its source, and cannot add any.
   values->lacks_protection =
       LacksProtection(view, pki_ != nullptr && !common_.options.follow_read_only);
+  values->peer_complaints = common_.peer_certificates->Complaints();
+  // /metrics needs no login.
+  values->hides_names = view.auth().enabled() && !common_.options.Given("stele-metrics-hide-names");
   if (pki_ == nullptr) return;
   const pki::Registry registry = pki::Registry::Of(view.Settings("pki/"));
   values->renews_certificates = true;
+  values->removed_key_holders = pki::RemovedKeyHolders(registry);
   values->rotates_authorities = registry.authorities.step() != stelepb::Authorities::STABLE;
   for (const auto& [name, client] : registry.clients) {
     values->expiring_client_certificates += pki::IsExpiring(client, absl::Now()) ? 1 : 0;

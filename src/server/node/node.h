@@ -52,6 +52,8 @@ class Node {
   // REQUIRES: lifecycle().removed().
   std::string RemovedMessage() const { return member_->RemovedMessage(); }
   bool Return(const std::function<bool()>& give_up);
+  // Erases the keys of a managed member that will not return. Returns the message to exit with.
+  std::string EraseKeys();
 
  private:
   absl::Status Open();

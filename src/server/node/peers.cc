@@ -1,6 +1,7 @@
 #include "src/server/node/peers.h"
 
 #include <algorithm>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -8,6 +9,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_join.h"
+#include "fmt/format.h"
 #include "src/base/status_macros.h"
 #include "src/server/flags/pod_names.h"
 #include "src/server/flags/tls_options.h"
@@ -44,6 +46,7 @@ Peers::Peers(Dependencies deps)
       .history = [this] { return replica_.View()->history(); },
       .leader = [this] { return raft::NodeId{replica_.facts().leader}; },
       .last_index = [this] { return raft::Index{replica_.facts().last_index}; }});
+  FollowFinalization();
   MakeTransport(deps.network);
   admission_desk_ = std::make_unique<AdmissionDesk>(AdmissionDesk::Surroundings{
       [this] { return replica_.View(); },
@@ -223,6 +226,7 @@ void Peers::MakeMethods(StateWatch* state_watch) {
     }
     return history_guard_->CheckCaller(std::move(caller));
   };
+  outputs.check_certificate = std::bind_front(&Peers::CheckCertificate, this);
   outputs.is_foreign = [this](std::uint64_t history_id) {
     return LiveApart(transport_->history_id(), history_id) && !PlantedIgnoringOfHistories();
   };
@@ -246,6 +250,35 @@ void Peers::MakeMethods(StateWatch* state_watch) {
   };
   AddPeerMethods(identity_, std::move(outputs), &gate_, &replica_.lease_keeper(), &replica_.reads(),
                  snapshot_receiver_.get(), &peer_methods_);
+}
+
+// A new cluster is finalized by its first announcement, when its members are connected already.
+void Peers::FollowFinalization() {
+  const std::shared_ptr<const storage::ReadView> view = replica_.View();
+  const bool is_new = options_.initial_cluster_state == "new" && view->current_revision() == 1 &&
+                      std::ranges::none_of(view->Members(), &stelepb::MemberRecord::boot_epoch);
+  common_.peer_certificates->set_enforced(
+      is_new || storage::IsFinalizedFor(storage::ApplyRule::kSafeDefaults, *view));
+}
+
+absl::Status Peers::CheckCertificate(const PeerAddress& caller, const std::string& address) const {
+  const std::vector<stelepb::MemberRecord> members = replica_.View()->Members();
+  const auto member = std::ranges::find(members, caller.id.value, &stelepb::MemberRecord::id);
+  const bool is_known = member != members.end();
+  auto urls = is_known ? CurrentUrls(options_, *member) : std::vector<std::string>();
+  // The caller's own word counts if this member is behind, or if its flags have that URL too.
+  const bool may_be_behind = !is_known && !replica_.has_leader();
+  for (const std::string& url : caller.urls) {
+    const auto has_url = [&url](const auto& each) {
+      return std::ranges::contains(each.peer_urls, url);
+    };
+    if (may_be_behind || std::ranges::any_of(options_.initial_members, has_url)) {
+      urls.push_back(url);
+    }
+  }
+  const bool has_name = is_known && !member->name().empty();
+  return common_.peer_certificates->CheckCaller(
+      address, has_name ? member->name() : fmt::format("{:x}", caller.id.value), urls);
 }
 
 void Peers::Close() {

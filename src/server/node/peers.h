@@ -50,6 +50,7 @@ class Peers {
 
   // The apply thread, or before it runs.
   void OnMembersChanged();
+  void FollowFinalization();
   // It is what a founder that begins alone is: whoever has been with others knows of them.
   bool KnowsOnlyItself() const;
 
@@ -66,6 +67,7 @@ class Peers {
   void MakeSnapshotSender();
   void MakeSnapshotReceiver(std::function<void()> foreign_snapshot);
   void AnnounceOthers();
+  absl::Status CheckCertificate(const PeerAddress& caller, const std::string& address) const;
   void OnRemoved();
 
   const Common& common_;

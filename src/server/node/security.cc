@@ -2,19 +2,16 @@
 
 #include <cstdint>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/time/clock.h"
 #include "spdlog/spdlog.h"
 #include "src/base/pki/authorities.h"
-#include "src/base/pki/certificate.h"
-#include "src/base/pki/setting_names.h"
 #include "src/base/prefix.h"
 #include "src/base/status_macros.h"
 #include "src/server/auth/jwt.h"
-#include "src/server/enrolment/rotation.h"
 #include "src/server/flags/feature_gates.h"
 #include "src/server/flags/tls_options.h"
 #include "src/server/metrics/etcd_features.h"
@@ -46,10 +43,12 @@ absl::Status OpenLayer(TlsPolicy policy, TlsRole role, std::shared_ptr<TlsLayer>
   return absl::OkStatus();
 }
 
-absl::Status OpenPeerLayers(const Options& options, std::shared_ptr<TlsLayer>* port_tls,
+absl::Status OpenPeerLayers(const Common& common, const Options& options,
+                            std::shared_ptr<TlsLayer>* port_tls,
                             std::shared_ptr<TlsLayer>* link_tls) {
   TlsPolicy peers = PeerPortPolicy(options);
   TlsPolicy links = PeerLinkPolicy(options);
+  peers.peer_certificates = links.peer_certificates = common.peer_certificates;
   absl::Status status;
   if (SignsForPeers(options)) {
     status =
@@ -114,7 +113,7 @@ absl::Status Security::OpenTls() {
   }
   if (status.ok()) status = OpenClientLayer(options_, std::move(clients), &client_tls_);
   std::shared_ptr<TlsLayer> link_tls;
-  if (status.ok()) status = OpenPeerLayers(options_, &peer_tls_, &link_tls);
+  if (status.ok()) status = OpenPeerLayers(common_, options_, &peer_tls_, &link_tls);
   peer_port_ = peer_tls_;
   // For a moment after an adoption, the member table still has http URLs.
   dialer_ = std::make_unique<PeerDialer>(link_tls, MaxPeerMessageBytes(options_),
@@ -137,7 +136,7 @@ absl::Status Security::OpenTls() {
 absl::Status Security::AddFormerTransport(const std::shared_ptr<TlsLayer>& link_tls) {
   std::shared_ptr<TlsLayer> former_port;
   std::shared_ptr<TlsLayer> former_links;
-  absl::Status status = OpenPeerLayers(*options_.former, &former_port, &former_links);
+  absl::Status status = OpenPeerLayers(common_, *options_.former, &former_port, &former_links);
   if (!status.ok()) return status;
   if (!HasTlsUrl(options_.former->listen_peer_urls)) former_port = nullptr;
   peer_port_ = former_transport_.ForPort({peer_tls_, former_port}, options_.peer_server_name);
@@ -171,6 +170,13 @@ absl::Status Security::OpenAudit() {
 void Security::MakeAuth(Replica* replica) {
   replica_ = replica;
   LoadRevocations();
+  if (options_.manages_certificates) {
+    sweep_ = std::make_unique<RepeatingTask>(&common_.host, "cannot close ended connections",
+                                             absl::Seconds(1), [gate = revocation_gate_] {
+                                               gate->Sweep(absl::Now());
+                                               return absl::OkStatus();
+                                             });
+  }
   tokens_ = std::make_unique<TokenTable>(&common_.clock, absl::Seconds(options_.auth_token_ttl_s),
                                          replica_->at_start().last.index);
   AuthGate::Options options;
@@ -182,16 +188,7 @@ void Security::MakeAuth(Replica* replica) {
 }
 
 void Security::LoadRevocations() {
-  const auto view = replica_->View();
-  const pki::Registry registry = pki::Registry::Of(view->Settings("pki/"));
-  revocation_gate_->Update(registry.revoked);
-  if (registry.version == 0) return;
-  std::set<std::string> trusted;
-  for (const auto* each : {&registry.authorities.current(), &registry.authorities.next()}) {
-    const auto facts = pki::Describe(each->client_certificate());
-    if (facts.ok()) trusted.insert(facts->name);
-  }
-  revocation_gate_->FollowRotation(trusted, RenewedIds(registry, view->Members()));
+  revocation_gate_->Update(pki::Registry::Of(replica_->View()->Settings("pki/")));
 }
 
 void Security::OnAuthOutput(const storage::ApplyOutput& output) {

@@ -13,6 +13,7 @@
 #include "src/server/node/replica.h"
 #include "src/server/peer/former_transport.h"
 #include "src/server/peer/peer_dialer.h"
+#include "src/server/runtime/repeating_task.h"
 #include "src/server/runtime/thread_runner.h"
 #include "src/server/tls/revocation_gate.h"
 #include "src/server/tls/tls_layer.h"
@@ -64,6 +65,7 @@ class Security {
   std::unique_ptr<TokenTable> tokens_;
   std::unique_ptr<TokenSigner> token_signer_;
   std::unique_ptr<AuthGate> gate_keeper_;
+  std::unique_ptr<RepeatingTask> sweep_;
 };
 
 }  // namespace stele::server

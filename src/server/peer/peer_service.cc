@@ -9,6 +9,7 @@
 #include "proto/peer.pb.h"
 #include "spdlog/spdlog.h"
 #include "src/base/monotonic_time.h"
+#include "src/base/status_macros.h"
 #include "src/base/url.h"
 #include "src/server/peer/codec.h"
 #include "src/server/peer/reverse_server.h"
@@ -68,6 +69,7 @@ absl::Status Admit(const PeerIdentity& identity, const PeerServiceOutputs& outpu
   if (!cluster.ok()) return cluster;
   if (history.ok()) {
     if (absl::Status status = gate->Admit(*sender, call); !status.ok()) return status;
+    STELE_TRY(outputs.check_certificate({*sender, urls}, call->peer()));
   }
   // Also of who means somebody else with these URLs: this member may have lost its data, and not
   // know of anybody.

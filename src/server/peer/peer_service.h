@@ -27,6 +27,11 @@ struct PeerServiceOutputs {
   std::function<void(raft::NodeId from, const stelepb::LinkProbe&)> probe;
   // Refuses a caller that has another history. Any thread.
   std::function<absl::Status(HistoryGuard::Caller)> check_history;
+  // Refuses a caller at this address whose certificate is another machine's. Any thread.
+  std::function<absl::Status(const PeerAddress&, const std::string& address)> check_certificate =
+      [](const PeerAddress& /*caller*/, const std::string& /*address*/) {
+        return absl::OkStatus();
+      };
   // Whether a frame with this history id is of another history. Any thread.
   std::function<bool(std::uint64_t history_id)> is_foreign;
   // A member called and said where it can be reached.

@@ -5,12 +5,19 @@
 #include <utility>
 
 #include "spdlog/spdlog.h"
+#include "src/base/pki/authorities.h"
+#include "src/base/pki/certificate.h"
+#include "src/base/pki/setting_names.h"
 
 namespace stele::server {
 
 RevocationGate::Entry::Entry(std::shared_ptr<RevocationGate> gate, pki::ClientIdentity client,
-                             std::string issuer, int fd)
-    : gate_(std::move(gate)), client_(std::move(client)), issuer_(std::move(issuer)), fd_(fd) {
+                             std::string issuer, absl::Time expires, int fd)
+    : gate_(std::move(gate)),
+      client_(std::move(client)),
+      issuer_(std::move(issuer)),
+      expires_(expires),
+      fd_(fd) {
   const std::lock_guard lock(gate_->mutex_);
   is_revoked_ = gate_->revoked_.Covers(client_);
   gate_->entries_.insert(this);
@@ -28,27 +35,50 @@ bool RevocationGate::Entry::Close() {
   return true;
 }
 
-void RevocationGate::Update(pki::Revocations revoked) {
+void RevocationGate::Update(const pki::Registry& registry) {
+  std::set<std::string> trusted;
+  for (const auto* each : {&registry.authorities.current(), &registry.authorities.next()}) {
+    const auto facts = pki::Describe(each->client_certificate());
+    if (facts.ok()) trusted.insert(facts->name);
+  }
   const std::lock_guard lock(mutex_);
-  if (revoked == revoked_) return;
-  revoked_ = std::move(revoked);
+  revoked_ = registry.revoked;
+  issuers_.insert_range(trusted);
+  renewed_until_.clear();
+  for (const auto& [name, client] : registry.clients) {
+    renewed_until_[pki::IdOfClientSetting(name)] = absl::FromUnixMillis(client.expires_ms());
+  }
+  for (const auto& [name, id] : registry.root_certificate_ids) {
+    renewed_until_[id] = absl::InfiniteFuture();
+  }
+  const auto is_of_removed_member = [&registry](const std::string& id) {
+    const auto found = registry.revocations.find(pki::kRevokedIdsPrefix + id);
+    return found != registry.revocations.end() && !found->second.removed_member().empty();
+  };
   int closed = 0;
   for (Entry* entry : entries_) {
-    if (revoked_.Covers(entry->client_) && entry->Close()) ++closed;
+    const bool is_dropped =
+        !trusted.empty() && issuers_.contains(entry->issuer_) && !trusted.contains(entry->issuer_);
+    const bool is_revoked =
+        revoked_.Covers(entry->client_) && !is_of_removed_member(entry->client_.id);
+    if ((is_dropped || is_revoked) && entry->Close()) ++closed;
   }
-  if (closed > 0) spdlog::info("closed {} connection(s) of revoked certificates", closed);
+  if (closed > 0)
+    spdlog::info("closed {} connection(s) of revoked or replaced certificates", closed);
 }
 
-void RevocationGate::FollowRotation(const std::set<std::string>& trusted,
-                                    const std::set<std::string>& renewed) {
+void RevocationGate::Sweep(absl::Time now) {
   const std::lock_guard lock(mutex_);
-  issuers_.insert(trusted.begin(), trusted.end());
   int closed = 0;
   for (Entry* entry : entries_) {
-    const bool is_dropped = issuers_.contains(entry->issuer_) && !trusted.contains(entry->issuer_);
-    if (is_dropped && !renewed.contains(entry->client_.id) && entry->Close()) ++closed;
+    const auto renewed = renewed_until_.find(entry->client_.id);
+    const bool has_ended =
+        revoked_.Covers(entry->client_) ||
+        (entry->expires_ < now && (renewed == renewed_until_.end() || renewed->second < now));
+    if (std::exchange(entry->is_overdue_, has_ended) && has_ended && entry->Close()) ++closed;
   }
-  if (closed > 0) spdlog::info("closed {} connection(s) of certificates from a dropped CA", closed);
+  if (closed > 0)
+    spdlog::info("closed {} connection(s) of revoked or expired certificates", closed);
 }
 
 }  // namespace stele::server

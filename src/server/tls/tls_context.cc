@@ -123,8 +123,12 @@ absl::Status FillRules(const TlsPolicy& policy, TlsRole role, const TlsFileBytes
   rules->checks_address = policy.checks_address;
   rules->revocation_gate = policy.revocation_gate;
   rules->is_for_peers = role == TlsRole::kDialer || policy.endpoint == "peer";
-  rules->strictness = rules->is_for_peers && !policy.is_strict_with_peers ? Strictness::kLenient
-                                                                          : Strictness::kAsGo;
+  using enum TlsPolicy::StrictWithPeers;
+  rules->strictness = rules->is_for_peers && policy.strict_with_peers != kAlways
+                          ? Strictness::kLenient
+                          : Strictness::kAsGo;
+  rules->reports_leniency = policy.strict_with_peers == kWhenEnforced;
+  rules->peer_certificates = policy.peer_certificates;
   if (!files.revocations) return absl::OkStatus();
   auto lists = Parsed(policy.revocations, *files.revocations, ParseRevocationLists);
   if (!lists.ok()) return lists.status();

@@ -86,13 +86,7 @@ std::shared_ptr<const TlsContext> TlsLayer::Current() {
 }
 
 absl::Time TlsLayer::CertificateEnd() {
-  const std::shared_ptr<const TlsContext> current = Current();
-  const X509* own = SSL_CTX_get0_certificate(current->ssl.get());
-  std::tm end = {};
-  if (own == nullptr || ASN1_TIME_to_tm(X509_get0_notAfter(own), &end) != 1) {
-    return absl::InfiniteFuture();
-  }
-  return absl::FromTM(end, absl::UTCTimeZone());
+  return EndOf(SSL_CTX_get0_certificate(Current()->ssl.get()));
 }
 
 std::unique_ptr<ByteStream> TlsLayer::Wrap(std::unique_ptr<ByteStream> lower,

@@ -8,6 +8,7 @@
 
 namespace stele::server {
 
+class PeerCertificates;
 class RevocationGate;
 
 enum class TlsVersion : std::uint8_t { kAny, k12, k13 };
@@ -37,7 +38,8 @@ struct TlsPolicy {
   // Of the other side's certificate; one of the names is enough. Empty: any.
   std::vector<std::string> common_names = {};
   std::vector<std::string> host_names = {};
-  // A certificate for IP addresses alone counts only when it comes from one of them.
+  // A certificate for IP addresses alone counts only when it comes from one of them. One with host
+  // names is left to `peer_certificates`.
   bool checks_address = false;
 
   TlsVersion min_version = TlsVersion::kAny;  // kAny: 1.2
@@ -51,8 +53,11 @@ struct TlsPolicy {
   std::string server_name = {};
   // For certificates from the cluster's own client CAs; may be null.
   std::shared_ptr<RevocationGate> revocation_gate = nullptr;
-  // Peers must meet the same rules as clients; see Strictness.
-  bool is_strict_with_peers = false;
+  // When peers must meet the same rules as clients; see Strictness.
+  enum class StrictWithPeers : std::uint8_t { kNever, kWhenEnforced, kAlways };
+  StrictWithPeers strict_with_peers = StrictWithPeers::kNever;
+  // Registers the connections between members; may be null.
+  std::shared_ptr<PeerCertificates> peer_certificates = nullptr;
 };
 
 }  // namespace stele::server

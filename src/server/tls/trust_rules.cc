@@ -3,10 +3,10 @@
 #include <openssl/x509v3.h>
 
 #include <algorithm>
+#include <ctime>
 #include <string_view>
 
 #include "fmt/format.h"
-#include "spdlog/spdlog.h"
 #include "src/base/certificate_chain.h"
 #include "src/base/managed_authority.h"
 #include "src/base/pki/certificate.h"
@@ -50,13 +50,10 @@ int NamesOfType(X509* certificate, int type) {
   return count;
 }
 
-// A certificate that names hosts too is not held to its addresses: that would take a resolver.
 bool ComesFromElsewhere(X509* certificate, const std::string& address) {
   if (address.starts_with("unix:")) return false;  // a local caller has no IP address
-  if (NamesOfType(certificate, GEN_IPADD) == 0 || NamesOfType(certificate, GEN_DNS) > 0) {
-    return false;
-  }
-  return !IsCertificateFor(certificate, AddressHost(address));
+  return NamesOfType(certificate, GEN_IPADD) + NamesOfType(certificate, GEN_DNS) > 0 &&
+         !IsCertificateFor(certificate, AddressHost(address));
 }
 
 // Empty: nothing to complain about.
@@ -79,7 +76,9 @@ std::string Complain(const TrustRules& rules, const TrustQuestion& question,
       })) {
     return fmt::format("the certificate of '{}' is not valid for any allowed host name", name);
   }
-  if (rules.checks_address && ComesFromElsewhere(certificate, question.address)) {
+  // Host names are compared with the peer URL, once the caller has said which member it is.
+  if (rules.checks_address && NamesOfType(certificate, GEN_DNS) == 0 &&
+      ComesFromElsewhere(certificate, question.address)) {
     return fmt::format("the certificate of '{}' is not valid for the IP address {}", name,
                        AddressHost(question.address));
   }
@@ -100,15 +99,24 @@ std::string LeniencyUsed(const TrustRules& rules, X509_STORE_CTX* store, Certifi
   return matches ? "" : "a wildcard for part of a label";
 }
 
-void WarnOfLeniency(const TrustRules& rules, X509_STORE_CTX* store, CertificateUse use,
-                    const std::string& address) {
-  if (rules.strictness != Strictness::kLenient) return;
-  const std::string used = LeniencyUsed(rules, store, use);
-  if (used.empty() || rules.has_warned_of_leniency.exchange(true)) return;
-  spdlog::warn(
-      "the certificate of the peer {} has {}, which etcd refuses; replace it, then set "
-      "--peer-strict-certificates",
-      address, used);
+// Registers the connection of a member. Returns the complaint, if any.
+std::string EnterAsPeer(const TrustRules& rules, X509_STORE_CTX* store, CertificateUse use,
+                        TrustQuestion* question) {
+  if (rules.peer_certificates == nullptr) return "";
+  X509* const certificate = X509_STORE_CTX_get0_cert(store);
+  const auto peer = std::make_shared<PeerCertificates::Connection>();
+  peer->address = question->address;
+  if (rules.checks_address && ComesFromElsewhere(certificate, peer->address) &&
+      X509_up_ref(certificate) == 1) {
+    peer->unplaced = CertificatePtr(certificate);
+  }
+  const std::string used = rules.reports_leniency ? LeniencyUsed(rules, store, use) : "";
+  if (!used.empty()) {
+    peer->complaint = fmt::format("the certificate of '{}' at {} has {}, which etcd refuses too",
+                                  CommonNameOf(certificate), peer->address, used);
+  }
+  question->peer = peer;
+  return std::string(rules.peer_certificates->Enter(peer).message());
 }
 
 // Registers the connection. Returns the complaint, if any.
@@ -118,8 +126,8 @@ std::string EnterGate(const TrustRules& rules, X509_STORE_CTX* store, TrustQuest
   const pki::ClientIdentity client = pki::IdentityOf(certificate);
   const STACK_OF(X509)* const chain = X509_STORE_CTX_get0_chain(store);
   const std::string issuer = CommonNameOf(sk_X509_value(chain, sk_X509_num(chain) - 1));
-  question->entry =
-      std::make_unique<RevocationGate::Entry>(rules.revocation_gate, client, issuer, question->fd);
+  question->entry = std::make_unique<RevocationGate::Entry>(rules.revocation_gate, client, issuer,
+                                                            EndOf(certificate), question->fd);
   if (!question->entry->is_revoked()) return "";
   return fmt::format("the certificate {} of '{}' was revoked", client.id, client.user);
 }
@@ -146,10 +154,8 @@ int Judge(X509_STORE_CTX* store, void* data) {
   }
   question->complaint =
       Complain(rules, *question, X509_STORE_CTX_get0_chain(store), X509_STORE_CTX_get0_cert(store));
-  if (question->complaint.empty()) {
-    WarnOfLeniency(rules, store, use, question->address);
-    question->complaint = EnterGate(rules, store, question);
-  }
+  if (question->complaint.empty()) question->complaint = EnterAsPeer(rules, store, use, question);
+  if (question->complaint.empty()) question->complaint = EnterGate(rules, store, question);
   if (question->complaint.empty()) return 1;
   const bool revoked = question->complaint.ends_with("was revoked");
   X509_STORE_CTX_set_error(store, revoked ? X509_V_ERR_CERT_REVOKED : X509_V_ERR_CERT_REJECTED);
@@ -165,6 +171,14 @@ void SetTrustRules(SSL_CTX* context, const TrustRules* rules) {
 }
 
 void SetTrustQuestion(SSL* ssl, TrustQuestion* question) { SSL_set_app_data(ssl, question); }
+
+absl::Time EndOf(const X509* certificate) {
+  std::tm end = {};
+  if (certificate == nullptr || ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) != 1) {
+    return absl::InfiniteFuture();
+  }
+  return absl::FromTM(end, absl::UTCTimeZone());
+}
 
 bool IsCertificateFor(X509* certificate, const std::string& host, Strictness strictness) {
   if (IsIpAddress(host)) return X509_check_ip_asc(certificate, host.c_str(), 0) == 1;

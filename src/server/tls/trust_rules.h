@@ -2,13 +2,13 @@
 // must carry. The same rules for whoever connects and whoever is connected to.
 #pragma once
 
-#include <atomic>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "src/base/certificate_chain.h"
 #include "src/base/openssl_types.h"
+#include "src/server/tls/peer_certificates.h"
 #include "src/server/tls/revocation_gate.h"
 
 namespace stele::server {
@@ -24,8 +24,9 @@ struct TrustRules {
   bool checks_address = false;
   Strictness strictness = Strictness::kAsGo;
   bool is_for_peers = false;
-  std::shared_ptr<RevocationGate> revocation_gate;  // may be null
-  mutable std::atomic<bool> has_warned_of_leniency = false;
+  std::shared_ptr<RevocationGate> revocation_gate;      // may be null
+  std::shared_ptr<PeerCertificates> peer_certificates;  // may be null
+  bool reports_leniency = false;                        // to `peer_certificates`
 };
 
 // What is known of one connection when the certificate comes.
@@ -35,12 +36,16 @@ struct TrustQuestion {
   int fd = -1;
   // Set during the handshake if the certificate is one that the cluster can revoke.
   std::unique_ptr<RevocationGate::Entry> entry = nullptr;
+  std::shared_ptr<PeerCertificates::Connection> peer = nullptr;  // likewise, for a member's
 };
 
 // Lets `context` judge certificates by `rules`, which outlive it, after the chain itself.
 void SetTrustRules(SSL_CTX* context, const TrustRules* rules);
 // The question of a connection; outlives it.
 void SetTrustQuestion(SSL* ssl, TrustQuestion* question);
+
+// When it expires; never, if it is null.
+absl::Time EndOf(const X509* certificate);
 
 // Whether the certificate is for `host`, a name or an IP address. kLenient accepts a wildcard for
 // a part of a label.

@@ -1,11 +1,11 @@
 // stele cert issue and status.
-#include <unistd.h>
-
 #include <algorithm>
 #include <iostream>
+#include <set>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "src/base/managed_authority.h"
 #include "src/base/pki/key_pair.h"
@@ -14,48 +14,53 @@
 #include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/client/server_errors.h"
-#include "src/command/confirm.h"
 #include "src/command/join_calls.h"
 #include "src/command/listing.h"
 #include "src/command/result.h"
 #include "src/stele/cluster/commands.h"
 #include "src/stele/cluster/registry.h"
 #include "src/stele/cluster/revocation.h"
-#include "src/stele/cluster/role_change.h"
 #include "src/stele/status/commands.h"
 #include "src/stele/status/survey.h"
 
 namespace stele::cluster {
 namespace {
 
-absl::Status PrepareUser(const client::Caller& caller, const RoleChange& change, bool exists) {
-  client::Client& client = *caller.client;
-  if (!exists) {
-    STELE_TRY(client.UserAdd(change.user, std::nullopt, caller.options).status());
-    AnnounceAtSource(caller, "the user " + change.user + " was added");
-  }
-  for (const std::string& role : change.added) {
-    STELE_TRY(client.UserGrantRole(change.user, role, caller.options).status());
-    AnnounceAtSource(caller, "the role " + role + " was granted");
+using Roles = std::set<std::string>;
+
+std::string RolesText(const Roles& roles) {
+  return (roles.size() == 1 ? "the role " : "the roles ") +
+         text::Printable(absl::StrJoin(roles, ", "));
+}
+
+absl::Status CheckRolesExist(const client::Caller& caller, const Roles& roles) {
+  for (const std::string& role : roles) {
+    const absl::Status found = caller.client->RoleGet(role, caller.options).status();
+    if (role == "root" || !absl::IsFailedPrecondition(found)) continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        found.message(),
+        "; nothing was changed. `stele role list` shows the roles, and `stele role add ",
+        cli::AsArgument(role), "` adds this one"));
   }
   return absl::OkStatus();
 }
 
-// An expired certificate counts, because it can renew itself.
-std::vector<std::string> UnrevokedIdsOf(const pki::Registry& registry, const std::string& user) {
-  std::vector<std::string> ids = CertificateIdsOf(registry, user);
-  std::erase_if(ids,
-                [&registry](const std::string& id) { return registry.revoked.ids.contains(id); });
-  return ids;
+absl::Status AddUser(const client::Caller& caller, const std::string& user, const Roles& roles) {
+  STELE_TRY(caller.client->UserAdd(user, std::nullopt, caller.options).status());
+  AnnounceAtSource(caller, "the user " + user + " was added");
+  for (const std::string& role : roles) {
+    STELE_TRY(caller.client->UserGrantRole(user, role, caller.options).status());
+    AnnounceAtSource(caller, "the role " + role + " was granted");
+  }
+  return absl::OkStatus();
 }
 
 class IssueCommand {
  public:
   void Register(cli::FlagSet& flags) {
     flags.Add("out", &files_.directory, "The directory for the files (default: ./USER)");
-    flags.Add("role", &roles_, "Grant the user these roles, and so all its certificates");
-    flags.Add("yes", &is_confirmed_,
-              "Do not ask if a certificate gets more roles than --role names");
+    flags.Add("role", &roles_, "The roles of a new user; an existing user must have them already");
+    flags.Add("yes", &is_confirmed_, "Issue it although the user has more roles than --role names");
     flags.Shorthand('y');
     flags.AddDuration("ttl", &ttl_, "How long the certificate and each renewal of it are valid");
   }
@@ -68,17 +73,16 @@ class IssueCommand {
     STELE_TRY(CheckDirectory(user));
     const auto known = caller.client->UserGet(user, caller.options);
     if (!known.ok() && !client::IsUserNotFound(known.status())) return known.status();
-    // The certificates of a deleted user are revoked below.
-    const RoleChange change =
-        known.ok() ? PlanRoleChange(user, {known->roles().begin(), known->roles().end()}, roles_,
-                                    UnrevokedIdsOf(registry, user))
-                   : PlanRoleChange(user, {}, roles_, {});
-    STELE_TRY(Announce(caller, change, known.ok()));
-    // This creates the key, so a directory that cannot be written fails before any role changes.
+    const Roles roles = known.ok() ? Roles(known->roles().begin(), known->roles().end())
+                                   : Roles(roles_.begin(), roles_.end());
+    STELE_TRY(known.ok() ? CheckHeldRoles(user, roles) : CheckRolesExist(caller, roles));
+    if (!roles.empty()) std::cerr << "The certificate has " << RolesText(roles) << ".\n";
+    // This creates the key, so a directory that cannot be written fails before the user is added.
     STELE_TRY(pki::SigningRequestOfKeyFile(files_.key()).status());
-    const absl::StatusOr<bool> is_new_user = RevokeIfDeleted(caller, registry, user);
-    if (!is_new_user.ok()) return is_new_user.status();
-    STELE_TRY(PrepareUser(caller, change, known.ok()));
+    if (!known.ok()) {
+      STELE_TRY(RevokeIfDeleted(caller, registry, user).status());
+      STELE_TRY(AddUser(caller, user, roles));
+    }
     STELE_TRY_ASSIGN(const std::string key, RegisterKey(caller, user));
     STELE_TRY(pki::WritePrivateFile(files_.ca(), pki::ClientBundle(registry.authorities)));
     const auto renewal = pki::RenewClient(client::AskJoinPort, session.flags().endpoints, files_,
@@ -87,7 +91,7 @@ class IssueCommand {
       return absl::FailedPreconditionError(absl::StrCat(
           "no certificate from the join port (client port + 3): ", renewal.status().message()));
     }
-    Print(change, renewal->certificate);
+    Print(roles, known.ok() ? Roles() : roles, renewal->certificate);
     if (const auto auth = caller.client->AuthStatus(caller.options);
         auth.ok() && !auth->enabled()) {
       cli::Warn("authentication is off, so this certificate can do anything; see `stele status`" +
@@ -99,47 +103,44 @@ class IssueCommand {
   }
 
  private:
-  // Before anything is changed.
-  absl::Status Announce(const client::Caller& caller, const RoleChange& change,
-                        bool user_exists) const {
-    for (const std::string& role : change.added) {
-      const absl::Status found = caller.client->RoleGet(role, caller.options).status();
-      if (role == "root" || !absl::IsFailedPrecondition(found)) continue;
+  // All certificates of a user have its roles, so --role can neither add one nor leave one out.
+  absl::Status CheckHeldRoles(const std::string& user, const Roles& held) const {
+    const auto is_held = [&held](const std::string& role) { return held.contains(role); };
+    if (const auto lacking = std::ranges::find_if_not(roles_, is_held); lacking != roles_.end()) {
       return absl::FailedPreconditionError(absl::StrCat(
-          found.message(),
-          "; nothing was changed. `stele role list` shows the roles, and `stele role add ",
-          cli::AsArgument(role), "` adds this one"));
+          "nothing was changed: the user ", user, " exists without ", RolesText({*lacking}),
+          ". Name another user, or give the role to all its certificates with `stele user "
+          "grant-role ",
+          cli::AsArgument(user), " ", cli::AsArgument(*lacking), "`"));
     }
-    std::cerr << RoleChangeText(change);
-    if (user_exists && !change.added.empty()) {
-      std::cerr << "If `cert forget` was ever run for " << change.user
-                << ", the certificates that it left valid have these roles too.\n";
+    if (roles_.empty() || is_confirmed_ || held == Roles(roles_.begin(), roles_.end())) {
+      return absl::OkStatus();
     }
-    const bool asks = change.is_surprising() && !is_confirmed_ && cli::HasTerminal() &&
-                      isatty(STDERR_FILENO) == 1;
-    if (!asks || cli::IsAnsweredWithYes("Issue it?")) return absl::OkStatus();
-    return absl::CancelledError("nothing was changed");
+    return absl::FailedPreconditionError(
+        absl::StrCat("nothing was changed: each certificate of ", user, " has ", RolesText(held),
+                     ". For fewer rights, name another user; otherwise leave --role out"));
   }
 
-  void Print(const RoleChange& change, const pki::CertificateFacts& certificate) const {
+  void Print(const Roles& roles, const Roles& added,
+             const pki::CertificateFacts& certificate) const {
+    const std::string& user = certificate.name;
     cli::PrintResult(
-        absl::StrCat("Issued ", text::Printable(files_.certificate()), " to ", change.user,
+        absl::StrCat("Issued ", text::Printable(files_.certificate()), " to ", user,
                      ", valid until ", cli::OutputTime(certificate.expires), "\nUse it with:   . ",
                      pki::ShellWord(files_.environment()), "\nRenew it with: stele cert renew ",
                      pki::ShellWord(files_.directory), "\n"),
-        {{"user", change.user},
+        {{"user", user},
          {"id", certificate.client.id},
          {"directory", files_.directory},
          {"expires_ms", absl::ToUnixMillis(certificate.expires)},
-         {"roles", change.roles},
-         {"added_roles", change.added},
-         {"widened_ids", change.widened}});
-    if (!change.roles.empty()) return;
+         {"roles", roles},
+         {"added_roles", added}});
+    if (!roles.empty()) return;
     cli::Warn(
-        absl::StrCat(change.user,
+        absl::StrCat(user,
                      " has no role yet: run `stele role add ROLE`, `stele role grant-permission "
                      "ROLE readwrite --prefix PREFIX` and `stele user grant-role ",
-                     cli::AsArgument(change.user), " ROLE`"));
+                     cli::AsArgument(user), " ROLE`"));
   }
 
   // Returns the key. A directory in use keeps its ID, so that its copies stay valid. The key of a
@@ -290,9 +291,8 @@ class CertStatusCommand {
 std::vector<cli::Command> CertCommands() {
   return {
       {"cert issue", "<user>", "Writes a key and a certificate for a user, and adds the user",
-       "For a cluster that was started with `steled --init`. Roles belong to the user, so --role\n"
-       "also widens the user's earlier certificates. On a terminal, the command then asks "
-       "first.\n\n"
+       "For a cluster that was started with `steled --init`. A certificate has all roles of its\n"
+       "user. The command never changes those of a user that exists.\n\n"
        "  stele cert issue alice --out alice/\n  stele cert issue kube-apiserver --role root\n",
        cli::Prepare<IssueCommand>},
       {"cert status", "", "Lists the CAs and certificates, and when they expire", "",

@@ -1,5 +1,5 @@
 // stele cluster finalize.
-#include <algorithm>
+#include <string>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -19,16 +19,15 @@ namespace {
 // The cluster knows only how each member last started. One that is down may be on its way back.
 absl::Status CheckAllAreUpgraded(const status::Survey& survey, bool allows_down) {
   if (survey.members.empty()) return cli::Failure(cli::kExitBadConnection, survey.error);
-  // A member of 0.4.0 to 0.6.0 would report success, because it is finalized for its own release.
-  const bool has_newer = std::ranges::any_of(survey.members, [](const status::MemberState& each) {
-    return each.report && each.report->allowed_rule() != 0;
-  });
+  // A member of an earlier release would report success, because it is finalized for its own.
+  const stelepb::ReportResponse* first = nullptr;
   for (const status::MemberState& member : survey.members) {
+    if (member.report && first == nullptr) first = &*member.report;
     if (member.report && (member.report->upgrade() == stelepb::ReportResponse::UNKNOWN ||
-                          (has_newer && member.report->allowed_rule() == 0))) {
-      return cli::Failure(cli::kExitError, absl::StrCat(status::NameOf(member), " runs ",
-                                                        text::Printable(member.report->version()),
-                                                        "; upgrade all members first"));
+                          member.report->version() != first->version())) {
+      return cli::Failure(cli::kExitError,
+                          "not all members run the new release; upgrade all members "
+                          "first. `stele status` shows their versions");
     }
     if (!allows_down && status::RoleOf(survey, member) == "down") {
       return cli::Failure(cli::kExitError,
@@ -38,6 +37,22 @@ absl::Status CheckAllAreUpgraded(const status::Survey& survey, bool allows_down)
     }
   }
   return absl::OkStatus();
+}
+
+// Finalizing turns on rules for peers' certificates, which must not cut a member off.
+absl::Status CheckPeerCertificates(const status::Survey& survey) {
+  std::string lines;
+  for (const status::MemberState& member : survey.members) {
+    if (!member.report || member.report->upgrade() == stelepb::ReportResponse::FINALIZED) continue;
+    for (const std::string& complaint : member.report->peer_complaints()) {
+      absl::StrAppend(&lines, "\n  ", status::NameOf(member), ": ", text::Printable(complaint));
+    }
+  }
+  if (lines.empty()) return absl::OkStatus();
+  return cli::Failure(cli::kExitError,
+                      "nothing was changed, because members would then refuse these peers. Replace "
+                      "their certificates, and restart them one at a time:" +
+                          lines);
 }
 
 class FinalizeCommand {
@@ -51,7 +66,9 @@ class FinalizeCommand {
     if (!arguments.empty()) {
       return cli::Failure(cli::kExitBadArguments, "cluster finalize takes no arguments");
     }
-    STELE_TRY(CheckAllAreUpgraded(status::SurveyorOf(session).Run(), is_forced_));
+    const status::Survey survey = status::SurveyorOf(session).Run();
+    STELE_TRY(CheckAllAreUpgraded(survey, is_forced_));
+    STELE_TRY(CheckPeerCertificates(survey));
     STELE_TRY(PutSetting(caller, kFinalizeSetting, ""));
     // An older member stores the setting without effect.
     STELE_TRY_ASSIGN(const auto report, client::Report(caller));

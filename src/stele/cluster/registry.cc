@@ -73,13 +73,6 @@ absl::Status PutSetting(const client::Caller& caller, const std::string& name,
   return ExplainSettingsError(client::ChangeSetting(caller, change).status());
 }
 
-absl::Status RemoveSetting(const client::Caller& caller, const std::string& name) {
-  stelepb::SettingChange change;
-  change.set_name(name);
-  change.set_remove(true);
-  return ExplainSettingsError(client::ChangeSetting(caller, change).status());
-}
-
 absl::StatusOr<std::string> DescribeRotation(const client::Caller& caller,
                                              const pki::Registry& registry) {
   constexpr std::array kSteps = {"no rotation", "step 1 of 3: the leader makes new CAs",

@@ -21,7 +21,6 @@ absl::StatusOr<pki::Registry> ReadRegistry(const client::Caller& caller);
 absl::Status PutSetting(const client::Caller& caller, const std::string& name,
                         const std::string& value,
                         std::optional<std::uint64_t> if_version = std::nullopt);
-absl::Status RemoveSetting(const client::Caller& caller, const std::string& name);
 
 // The step of a rotation, and whom it waits for. Safe to print.
 absl::StatusOr<std::string> DescribeRotation(const client::Caller& caller,

@@ -98,7 +98,7 @@ cli::Runner PrepareRenew(cli::FlagSet& flags) {
 std::vector<cli::Command> RenewCommands() {
   return {{"cert renew", "<directory>", "Renews the files of `cert issue` if they are due",
            "A certificate is due after half of its life, and during a CA rotation. This needs\n"
-           "only the directory, and works for a year after the certificate has expired.\n"
+           "only the directory, and works until the certificate has expired.\n"
            "A failed --exec is repeated by the next run, and a rotation waits for it.\n\n"
            "  stele cert renew /etc/app/stele --watch --exec 'systemctl restart app'\n",
            PrepareRenew, /*is_local=*/true}};

@@ -11,6 +11,7 @@
 #include "src/base/pki/setting_names.h"
 #include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
+#include "src/client/server_errors.h"
 #include "src/command/own_connection.h"
 #include "src/command/result.h"
 #include "src/stele/cluster/commands.h"
@@ -105,8 +106,11 @@ class RevokeCommand {
           "this command is using that certificate; run it with another one, such as a member's "
           "pki/root");
     }
-    STELE_TRY(user_.empty() ? RevokeCertificate(caller, registry, target)
-                            : RevokeUser(caller, registry, user_));
+    stelepb::Revocation revocation;
+    revocation.set_user(target.user);
+    STELE_TRY(user_.empty()
+                  ? ChangeCertificates(caller, pki::RevocationOfId(registry, target.id, revocation))
+                  : RevokeUser(caller, registry, user_));
     AwaitRevocation(session);
     const std::string user = text::Printable(target.user);
     if (!user_.empty() && IsUnknown(caller, registry)) {
@@ -119,7 +123,7 @@ class RevokeCommand {
                                      ", with its copies and renewals.\n")
                       : absl::StrCat("Revoked all certificates of ", user, ".\n"),
         {{"user", target.user},
-         {"ids", user_.empty() ? std::vector{target.id} : CertificateIdsOf(registry, user_)}});
+         {"ids", user_.empty() ? std::vector{target.id} : pki::CertificateIdsOf(registry, user_)}});
     return absl::OkStatus();
   }
 
@@ -128,13 +132,25 @@ class RevokeCommand {
     const auto is_of_user = [this](const auto& each) {
       return each.first.starts_with(pki::kRevokedIdsPrefix) && each.second.user() == user_;
     };
-    return CertificateIdsOf(registry, user_).empty() &&
+    return pki::CertificateIdsOf(registry, user_).empty() &&
            std::ranges::none_of(registry.revocations, is_of_user) &&
            absl::IsFailedPrecondition(caller.client->UserGet(user_, caller.options).status());
   }
 
   std::string user_;
 };
+
+absl::Status RemoveRecords(const client::Caller& caller, const pki::Registry& registry,
+                           const std::string& user) {
+  // This setting makes a later deletion of the user revoke the certificates without a record.
+  const absl::Status noted = ChangeCertificates(
+      caller, {pki::ChangeOfGeneration(registry, user, registry.revoked.GenerationOf(user))});
+  if (!absl::IsFailedPrecondition(noted)) STELE_TRY(noted);
+  for (const std::string& id : pki::CertificateIdsOf(registry, user)) {
+    STELE_TRY(ChangeCertificates(caller, pki::RemovalOfRecord(registry, id)));
+  }
+  return absl::OkStatus();
+}
 
 class ForgetCommand {
  public:
@@ -147,14 +163,16 @@ class ForgetCommand {
     }
     const std::string user = text::Printable(arguments[0]);
     STELE_TRY_ASSIGN(const pki::Registry registry, ReadRegistry(caller));
-    const std::vector<std::string> ids = CertificateIdsOf(registry, arguments[0]);
-    if (ids.empty()) {
+    const std::vector<std::string> ids = pki::CertificateIdsOf(registry, arguments[0]);
+    // The deletion of a user has removed its records.
+    const bool was_deleted =
+        registry.revoked.GenerationOf(arguments[0]) > 0 &&
+        client::IsUserNotFound(caller.client->UserGet(arguments[0], caller.options).status());
+    if (ids.empty() && !was_deleted) {
       return absl::NotFoundError(user + " has no certificate; `stele cert status` lists them");
     }
     STELE_TRY_ASSIGN(const bool is_revoked, RevokeIfDeleted(caller, registry, arguments[0]));
-    for (const std::string& id : is_revoked ? std::vector<std::string>() : ids) {
-      STELE_TRY(RemoveRecord(caller, registry, id));
-    }
+    if (!is_revoked) STELE_TRY(RemoveRecords(caller, registry, arguments[0]));
     cli::PrintResult(
         absl::StrCat("The certificates of ", user, " will not be renewed. ",
                      is_revoked ? "They are revoked, because the user was deleted.\n"
@@ -179,7 +197,8 @@ std::vector<cli::Command> RevokeCommands() {
        "  stele cert revoke alice/client.crt\n  stele cert revoke --all-of alice\n",
        cli::Prepare<RevokeCommand>},
       {"cert forget", "<user>", "Stops renewing a user's certificates",
-       "If the user was deleted, this also revokes them.\n", cli::Prepare<ForgetCommand>},
+       "They work until they expire. `stele user delete` revokes them at once.\n",
+       cli::Prepare<ForgetCommand>},
   };
 }
 

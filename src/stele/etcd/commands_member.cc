@@ -131,9 +131,7 @@ absl::Status Remove(const MemberFlags& /*flags*/, Session& session, const Argume
   Session::Write(
       session.MakePrinter()->Done(*response, Sentence(*id, "removed from", response->header())));
   if (has_keys) {
-    Warn(
-        "the removed member still has the keys of the cluster's CAs. Unless its disk is erased, "
-        "run `stele cert rotate-ca`");
+    Warn("the removed member had the keys of the cluster's CAs, so run `stele cert rotate-ca`");
   }
   return absl::OkStatus();
 }

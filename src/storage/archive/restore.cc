@@ -51,9 +51,7 @@ NewestState TurnedOff(const std::string& reason) {
 }
 
 std::string AccessWarning(const std::string& since) {
-  return absl::StrCat("Warning: changes to users, roles and certificates after ", since,
-                      " are unknown, so removed access may be back. Check `stele user list` and "
-                      "`stele role list`, and issue later certificates again.");
+  return absl::StrCat("Changes to users, roles and certificates after ", since, " are unknown.");
 }
 
 // The operator's last word is in the newest state of the last archive. `dir` is scratch space.
@@ -95,8 +93,15 @@ absl::StatusOr<std::string> KeepNewestAccess(const NewestState& newest,
                                              const RestoreChoices& choices, Replay* replay,
                                              RestoredPoint* restored) {
   restored->access_note = newest.access_note;
-  if (!newest.access) return "";
   const AccessState point = AccessState::Of(*replay->View());
+  const bool has_access = !point.users.users().empty() || !point.certificates.empty();
+  if (!newest.access_note.empty() && has_access && !choices.wants_old_users) {
+    return absl::FailedPreconditionError(
+        newest.access_note +
+        " Access that was removed since would be back. To restore the users of the point and "
+        "review them yourself, add --old-users");
+  }
+  if (!newest.access) return "";
   if (choices.wants_cas) {
     STELE_TRY(replay->ChangeSettings(CertificateChanges(point, *newest.access)));
     STELE_TRY(replay->Refresh());

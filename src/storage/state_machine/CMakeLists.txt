@@ -46,6 +46,7 @@ stele_library(stele_store
     ../tables/quota_record.cc
     ../tables/quota_table.cc
     ../tables/setting_table.cc
+    apply_access.cc
     apply_alarm.cc
     apply_auth.cc
     apply_cluster.cc
@@ -64,4 +65,4 @@ stele_library(stele_store
     store.cc
     stored_state.cc
     txn.cc
-  LIBS stele_crc32c stele_raft stele_proto absl::status absl::statusor absl::strings absl::cord absl::btree absl::flat_hash_map lz4)
+  LIBS stele_crc32c stele_pki stele_raft stele_proto absl::status absl::statusor absl::strings absl::cord absl::btree absl::flat_hash_map lz4)

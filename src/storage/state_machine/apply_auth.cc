@@ -37,7 +37,10 @@ absl::Status ApplyAuth(ApplyPass& pass, raft::Index index, const stelepb::AuthCh
   const std::shared_ptr<const AuthState> before = pass.auth.state();
   absl::Status status = pass.auth.Apply(change, &pass.batch);
   if (!status.ok()) return status;
-  pass.output.auth_changed |= pass.auth.state() != before;
+  if (pass.auth.state() != before) {
+    pass.output.auth_changed = true;
+    RevokeFormerUsers(pass, index, *before);
+  }
   AddTokenChanges(index, change, &pass.output.token_changes);
   return absl::OkStatus();
 }

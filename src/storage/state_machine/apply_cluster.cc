@@ -40,7 +40,7 @@ void AddMissing(ApplyPass& pass, const raft::ConfState& conf, const stelepb::Com
   }
 }
 
-void RemoveStrangers(ApplyPass& pass, const raft::ConfState& conf) {
+void RemoveStrangers(ApplyPass& pass, raft::Index index, const raft::ConfState& conf) {
   for (auto member = pass.members.begin(); member != pass.members.end();) {
     if (raft::IsMember(conf, {member->first})) {
       ++member;
@@ -48,7 +48,9 @@ void RemoveStrangers(ApplyPass& pass, const raft::ConfState& conf) {
     }
     WriteRemoval(member->first, &pass.batch);
     pass.output.members_changed = true;
+    const stelepb::MemberRecord removed = member->second;
     member = pass.members.erase(member);
+    RevokeRemovedMember(pass, index, removed);
   }
 }
 
@@ -88,9 +90,10 @@ absl::Status ApplyMemberUpdate(ApplyPass& pass, const stelepb::MemberUpdate& upd
 
 // The config is a fact when it comes here: it has been in force since it was appended. So nothing
 // is refused, and table and config cannot disagree.
-void ApplyConf(ApplyPass& pass, const raft::ConfState& conf, const stelepb::Command& change) {
+void ApplyConf(ApplyPass& pass, raft::Index index, const raft::ConfState& conf,
+               const stelepb::Command& change) {
   AddMissing(pass, conf, change);
-  RemoveStrangers(pass, conf);
+  RemoveStrangers(pass, index, conf);
   for (auto& [id, member] : pass.members) {
     const bool is_voter = raft::IsVoter(conf, {id});
     if (member.is_learner() != is_voter && !(is_voter && member.voter_when_ready())) continue;

@@ -183,6 +183,7 @@ absl::Status CopyUsers(ApplyPass& pass, raft::Index index, const stelepb::Copied
   if (users.if_revision() != before->revision()) return FollowStateChangedError();
   pass.auth.Replace(users, &pass.batch);
   pass.output.auth_changed = true;
+  RevokeFormerUsers(pass, index, *before);
   // Tokens are not in the store or the digest, so members of other releases may differ in this.
   const bool lacks_hashes = pass.follow.state()->plan().awaits_users();
   const bool keeps_tokens =
@@ -195,8 +196,12 @@ absl::Status CopyUsers(ApplyPass& pass, raft::Index index, const stelepb::Copied
   return absl::OkStatus();
 }
 
-bool IsAllowed(const FollowState& state, const FollowCommand& command) {
+bool IsAllowed(const FollowState& state, const FollowCommand& command, ApplyRule rule) {
   if (command.has_plan() || command.has_drain() || command.has_forwarded()) return true;
+  // A source that is kept current gets each change of users first, so it has the newest.
+  if (command.has_users() && state.plan().keeps_source() && rule >= ApplyRule::kSafeDefaults) {
+    return true;
+  }
   if (!TakesCopies(state.plan()) || state.copy().has_load()) return false;
   return !state.copy().is_missing() || !(command.has_revision() || command.has_leases());
 }
@@ -221,7 +226,7 @@ absl::Status RefusedByFollow(const FollowState& state, const stelepb::Command& c
 
 absl::Status ApplyFollow(ApplyPass& pass, raft::Index index, FollowCommand* command) {
   const std::shared_ptr<const FollowState> state = pass.follow.state();
-  if (!IsAllowed(*state, *command)) return FollowStateChangedError();
+  if (!IsAllowed(*state, *command, pass.apply_rule)) return FollowStateChangedError();
   switch (command->change_case()) {
     case FollowCommand::kPlan:
       return ChangePlan(pass, index, command->plan(), *state);

@@ -18,6 +18,7 @@
 #include "src/storage/tables/follow_table.h"
 #include "src/storage/tables/lease_table.h"
 #include "src/storage/tables/quota_table.h"
+#include "src/storage/tables/setting_table.h"
 
 namespace stele::storage {
 
@@ -33,6 +34,7 @@ struct ApplyPass {
   AuthTable& auth;
   QuotaTable& quotas;
   FollowTable& follow;
+  SettingTable& settings;
   KeptBytes& kept_bytes;
   WriteBatch& batch;
   ApplyOutput& output;
@@ -79,7 +81,13 @@ absl::Status RefusedByAuth(const ApplyPass& pass, const stelepb::Command& comman
 absl::Status RefusedByAlarm(const AlarmTable& alarms, const stelepb::Command& command);
 // Makes the member table say what `conf` says. `change` came with it and names what a config does
 // not: the record of a new member. It may be empty.
-void ApplyConf(ApplyPass& pass, const raft::ConfState& conf, const stelepb::Command& change);
+void ApplyConf(ApplyPass& pass, raft::Index index, const raft::ConfState& conf,
+               const stelepb::Command& change);
+// Revokes the certificates of the users that were deleted since `before`, and those that an earlier
+// user has left to a new one of its name.
+void RevokeFormerUsers(ApplyPass& pass, raft::Index index, const AuthState& before);
+// Revokes its pki/root, and notes that it had the keys of the CAs. REQUIRES: it is out of the table
+void RevokeRemovedMember(ApplyPass& pass, raft::Index index, const stelepb::MemberRecord& member);
 
 // Errors of the engine carry no code that a command answers with.
 bool IsEngineFailure(const absl::Status& status);

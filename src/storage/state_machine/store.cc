@@ -198,8 +198,8 @@ absl::Status Store::ApplyEntries(std::span<const raft::Entry> entries, std::size
 }
 
 ApplyPass Store::MakePass(ApplyOutput* output) {
-  return {state_, *writes_, leases_, members_,    history_id_, alarms_,
-          auth_,  quotas_,  follow_, kept_bytes_, *batch_,     *output};
+  return {state_,  *writes_, leases_,   members_,    history_id_, alarms_, auth_,
+          quotas_, follow_,  settings_, kept_bytes_, *batch_,     *output};
 }
 
 void Store::BeginPass(ApplyOutput* output) {
@@ -400,7 +400,7 @@ void Store::ApplyConfEntry(const raft::Entry& entry, stelepb::Command* change,
   const bool is_known = change->ParseFromArray(context.data(), static_cast<int>(context.size()));
   if (!is_known) change->Clear();
   ApplyPass pass = MakePass(output);
-  ApplyConf(pass, *conf, *change);
+  ApplyConf(pass, entry.id.index, *conf, *change);
   if (change->request_id() == 0) return;
   CommandResult result;
   result.request_id = change->request_id();

@@ -18,9 +18,11 @@ absl::Status SettingChangedError() {
 absl::Status SettingTable::Open(const EngineSnapshot& snapshot) {
   STELE_TRY_ASSIGN(const std::vector<stelepb::Setting> settings, ReadSettings(snapshot, ""));
   versions_.clear();
+  certificates_.clear();
   for (const stelepb::Setting& setting : settings) {
     // The records of version 0 are those in which quota_table.h keeps its counts.
     if (setting.version() != 0) versions_[setting.name()] = setting.version();
+    if (setting.name().starts_with("pki/")) certificates_[setting.name()] = setting;
   }
   return absl::OkStatus();
 }
@@ -40,6 +42,7 @@ absl::Status SettingTable::Apply(const stelepb::SettingChange& change, raft::Ind
   }
   if (change.remove()) {
     if (exists) versions_.erase(found);
+    certificates_.erase(change.name());
     batch->Delete(Family::kMeta, SettingKey(change.name()));
     return absl::OkStatus();
   }
@@ -52,6 +55,7 @@ absl::Status SettingTable::Apply(const stelepb::SettingChange& change, raft::Ind
   setting.set_name(change.name());
   setting.set_value(change.value());
   setting.set_version(index.value);
+  if (setting.name().starts_with("pki/")) certificates_[setting.name()] = setting;
   batch->Put(Family::kMeta, SettingKey(change.name()), setting.SerializeAsString());
   return absl::OkStatus();
 }

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <map>
+#include <ranges>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -35,7 +36,11 @@ class SettingTable {
   // A status is the command's answer. After an error nothing has changed.
   absl::Status Apply(const stelepb::SettingChange& change, raft::Index index, WriteBatch* batch);
 
+  // The settings under pki/, which apply reads, with the changes of the present pass.
+  auto certificates() const { return std::views::values(certificates_); }
+
  private:
+  std::map<std::string, stelepb::Setting> certificates_;
   std::map<std::string, std::uint64_t, std::less<>> versions_;
 };
 

@@ -164,6 +164,9 @@ class AuthoritiesTest(TotalLossCase):
                 "removed user former", "removed user former: role ops", "added user hired",
                 "added user hired: role ops"])
             member.start().ready()
+            self.expect_revoked(former)  # by the deletion of its user
+            if admitted == former:
+                self.stele("cert", "issue", "former")
             self.assertIn("early", self.stele("get", "k", files=admitted))
             self.assertNotEqual(self.run_client("stele", "get", "k", files=refused).returncode, 0)
             self.stele("cert", "renew", admitted)

@@ -4,13 +4,15 @@ usage: finalize_test.py --server STELED [--release STELED_OF_THE_PREVIOUS_RELEAS
 """
 
 import argparse
+import re
 import shutil
 import sys
 import unittest
 
 import golden_data_test
-from members import EARLY_SNAPSHOTS, MembersTest, start_all, upgrade
+from members import EARLY_SNAPSHOTS, MembersTest, as_one_cluster, start_all, upgrade
 from gateway_client import b64
+from tls_certificates import Authority
 from upgrade_test import Writers
 
 RELEASE = None
@@ -129,6 +131,33 @@ class TwoReleasesTest(FinalizeCase):
         self.assertIn("format version 7", members[0].log())
         members[0].binary = self.server
         start_all(members[:1])
+
+    def test_it_names_a_member_whose_certificate_would_be_refused(self):
+        authority = Authority(self.root, "peers")
+        good = authority.issue("good", "good")
+        foreign = authority.issue("foreign", "foreign", names="DNS:other.test")
+        members = self.prepare(3, [f"--peer-trusted-ca-file={authority.certificate}",
+                                   f"--peer-cert-file={good.certificate}",
+                                   f"--peer-key-file={good.key}"], RELEASE)
+        for member in members:
+            member.peer_url = member.peer_url.replace("http:", "https:")
+        first, _, odd = members
+        odd.flags += [f"--peer-client-cert-file={foreign.certificate}",
+                      f"--peer-client-key-file={foreign.key}"]
+        as_one_cluster(members).start()
+        upgrade(members, self.server)
+        first.wait_for_log("replace it before `stele cluster finalize`")
+        odd.fill("key", 1)
+        self.assertRegex(self.ask(first, "cluster", "finalize", code=1),
+                         f"{first.name}: the certificate of 'foreign' .* member {odd.name}")
+        odd.stop()
+        odd.flags = [flag for flag in odd.flags if "--peer-client-" not in flag]
+        start_all([odd])
+        self.ask(first, "cluster", "finalize")
+        odd.stop()
+        odd.start(f"--peer-client-cert-file={foreign.certificate}",
+                  f"--peer-client-key-file={foreign.key}")
+        first.wait_until("refused it", lambda: re.search("refusing .*'foreign'", first.log()))
 
     def test_a_member_that_missed_the_finalization_cannot_go_back(self):
         members = self.bootstrap(3, [], RELEASE)

@@ -51,6 +51,7 @@ class SparesTest(SecureTest):
 
         with Repeater(write, 0.02) as writes:
             first.wait_until("had writes", lambda: sum(writes.results) > 5)
+            self.first = third  # the replacement revokes the first member's pki/root
             first.end()
             self.await_status(f"{spare.name} replaces it in 10m")
             self.assertRegex(self.status(), rf"{spare.name} .* spare ")
@@ -67,9 +68,12 @@ class SparesTest(SecureTest):
         self.assertIn(f"'{first.name}', which was silent for", second.log() + third.log())
         self.assertEqual(len(self.voters()), 3)
 
+        self.await_status("had the keys of the CAs")
         first.start().ready()
         self.assertTrue((first.data_dir / "member/replaced/wal").is_dir())
         self.await_voters(first, third, spare)
+        self.assertNotRegex(self.status(), f"keys of the CAs.*{first.name}")
+        self.stele("get", "w/0", files=first.root_files)
         self.stele("snapshot", "save", "--data-dir", first.data_dir / "member/replaced", "saved")
         self.assertEqual(self.stele("get", "--prefix", "w/", "--keys-only",
                                     f"--endpoints={first.address}").split(), stored)

@@ -1,6 +1,7 @@
 """Certificates that Go accepts or refuses, and what both sides say when TLS fails."""
 
 import base64
+import re
 import shutil
 import ssl
 
@@ -37,10 +38,10 @@ class CertificatesTest(DropInTest):
                     "trusted_ca_file": "ca.crt", **flags}
         return member.start(**settings).wait_for_log()
 
-    def tls_peers(self, certificates, **flags):
+    def tls_peers(self, certificates, host="127.0.0.1", **flags):
         members = [self.daemon(f"m{i}") for i in range(len(certificates))]
         for member in members:
-            member.peer_url = member.peer_url.replace("http:", "https:")
+            member.peer_url = member.peer_url.replace("http://127.0.0.1", f"https://{host}")
         cluster = ",".join(f"{each.name}={each.peer_url}" for each in members)
         return [member.start(initial_cluster=cluster, peer_cert_file=f"{name}.crt", **flags,
                              peer_key_file=f"{name}.key", peer_trusted_ca_file="ca.crt")
@@ -175,27 +176,43 @@ class CertificatesTest(DropInTest):
         partial = self.issue("partial", "subjectAltName=DNS:m*.db.test")
         self.assertIn("bad certificate", self.failure(member.url, *self.client(partial)))
 
-    def test_peers_that_earlier_releases_admitted_are_still_admitted(self):
+    def test_peers_that_earlier_releases_admitted_are_admitted_on_request(self):
         self.issue("ca", "keyUsage=keyCertSign", by=None)
         names = [self.issue(name, f"{HERE},DNS:m*.db.test", "extendedKeyUsage=msSGC,clientAuth")
                  for name in ("first", "second")]
-        for member in self.tls_peers(names, peer_cert_allowed_hostname="m1.db.test"):
+        for member in self.tls_peers(names, peer_cert_allowed_hostname="m1.db.test",
+                                     peer_strict_certificates="false"):
             member.wait_for_log()
 
-    def test_peers_that_go_refuses_cause_a_warning_or_are_refused_on_request(self):
-        for ca, host, usage, warning, error in [
+    def test_peers_that_go_refuses_are_refused(self):
+        for ca, host, usage, by_default, on_request in [
                 ("keyUsage=keyCertSign", "m1", "serverAuth", "basicConstraints", "invalid CA"),
                 (CA, "m1", "msSGC", "msSGC", "certificate purpose"),
                 (CA, "m*", "serverAuth", "a wildcard", "any allowed host name")]:
             self.issue("ca", ca, by=None)
             self.issue("peer", f"{HERE},DNS:{host}.db.test", f"extendedKeyUsage={usage},clientAuth")
-            for strict, text in ("false", warning), ("true", error):
+            refusal = f"{by_default}.*etcd refuses too(?!; replace)"  # and not the warning
+            for strict, text in (None, refusal), ("true", on_request):
                 members = self.tls_peers(["peer"] * 2, peer_cert_allowed_hostname="m1.db.test",
                                          peer_strict_certificates=strict)
-                members[0].wait_for_log(text)
+                members[0].wait_until(
+                    text, lambda: any(re.search(text, each.log()) for each in members))
                 for member in members:
+                    self.assertFalse(member.is_ready())
                     member.kill()
                     shutil.rmtree(self.root / f"{member.name}.stele", ignore_errors=True)
+
+    def test_a_peer_with_the_certificate_of_another_host_gets_no_data(self):
+        self.issue("other", "subjectAltName=DNS:other.test,IP:192.0.2.9")
+        first, _, foreign = self.tls_peers(["good", "good", "other"])
+        self.expect_put(first.wait_for_log().url)
+        first.wait_for_log("the certificate of 'other' names neither its caller")
+        self.assertFalse(foreign.is_ready())
+
+    def test_a_peer_certificate_may_name_only_the_host_of_the_peer_url(self):
+        self.issue("named", "subjectAltName=DNS:localhost")
+        for member in self.tls_peers(["named"] * 2, host="localhost"):
+            member.wait_for_log()
 
     def test_the_environment_names_the_systems_authorities(self):
         put = ["--endpoints", self.tls_server(trusted_ca_file=None).url, "--dial-timeout=2s", "put",

@@ -11,6 +11,7 @@ stele_python_test(stele_tls_cross_test tls_test.py TIMEOUT 600 WEIGHT 2
              TlsTest.test_start_errors_are_one_line)
 stele_python_test(stele_tls_rotation_test tls_rotation_test.py TIMEOUT 600 WEIGHT 2 SHORT_SCALE 0.25)
 stele_python_test(stele_client_certificates_test client_certificates_test.py TIMEOUT 300 SHARDS 2)
+stele_python_test(stele_ended_access_test ended_access_test.py TIMEOUT 300 SHARDS 2)
 stele_python_test(stele_following_test following_test.py TIMEOUT 300)
 stele_python_test(stele_certificate_upgrade_test certificate_upgrade_test.py TIMEOUT 300 LONG
   ARGS ${release_0_3})

@@ -86,31 +86,26 @@ class RevocationTest(SecureClientsTest):
             shutil.copy(own / "ca.crt", files)
             self.assertIn("was revoked", self.stele("cert", "renew", files, code=1))
 
-    def test_a_rotation_closes_the_connections_of_all_who_have_not_renewed(self):
-        first, _, third = self.cluster(3)
-        removed = shutil.copytree(third.root_files, self.root / "removed")
+    def test_a_rotation_closes_every_connection_of_the_old_ca(self):
+        first = self.init()
         renewed, forgotten, late = (self.issue(name, name) for name in ("alice", "bob", "carol"))
         streams = []
-        for files in renewed, first.root_files, removed, forgotten, late:
+        # The first two may be the connections of lost copies.
+        for files in renewed, first.root_files, forgotten, late:
             connection = self.connect(files, first)
             connection.request("POST", "/v3/watch",
                                json.dumps({"create_request": {"key": b64("k")}}))
             streams.append(connection.getresponse())
             self.assertIn(b"created", streams[-1].readline())
-        (row,) = (row for row in self.stele("member", "list").splitlines() if third.address in row)
-        third.stop()
-        first.wait_until("removed it", lambda: not self.run_client(
-            "stele", "member", "remove", row.split(",")[0]).returncode)
         self.stele("cert", "forget", "bob")
         self.make_certificates_due()
         renew = ["cert", "renew", renewed, f"--exec=cp {renewed}/ca.crt loaded"]
         self.stele(*renew)
         self.stele("cert", "rotate-ca", "--grace=1s", "--force")
         self.stele("put", "k", "after")
-        for stream in streams[:2]:
-            self.assertIn(b64("after").encode(), stream.readline())
-        for stream in streams[2:]:
+        for stream in streams:
             self.assertEqual(stream.readline(), b"")
+        self.expect_in(renewed)
         self.stele(*renew)
         self.assertEqual((self.root / "loaded").read_text().count("BEGIN"), 1)
 

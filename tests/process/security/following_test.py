@@ -59,9 +59,10 @@ class FollowingTest(SecureClientsTest):
         self.await_text(commands["cert"][1], "Renewed")
         self.first.wait_until("renewed the lease", lambda: renewals <
                               commands["lease"][1].read_text().count("keepalived"))
-        updates = commands["top"][1].read_text().count("healthy")
+        # The removed member had the keys of the CAs, and the rotation has not finished.
+        updates = commands["top"][1].read_text().count("degraded")
         self.first.wait_until("was surveyed",
-                              lambda: commands["top"][1].read_text().count("healthy") > updates)
+                              lambda: commands["top"][1].read_text().count("degraded") > updates)
         commands["lock"][0].terminate()
         self.assertEqual(commands["lock"][0].wait(), 0)
         self.assertNotIn("kvs", json.loads(self.stele("get", "--prefix", "mutex", "-w", "json")))

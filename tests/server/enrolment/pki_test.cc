@@ -87,6 +87,41 @@ TEST(RegistryTest, AnIdCountsOnlyInTheCallersCertificateFromATrustedCa) {
   EXPECT_EQ(find("newest", ""), "PERMISSION_DENIED");
 }
 
+TEST(RegistryTest, OnlyAnAgentRenewsAfterItsCertificateHasExpired) {
+  const absl::Time now = absl::FromUnixSeconds(1'800'000'000);
+  const absl::Duration hour = absl::Hours(1);
+  const Signer own = *NewSigner("ca", now, 100 * hour);
+  const std::string key = *NewKey();
+  const std::string id = IdOfKey(key);
+  const std::string certificate = *Sign(own, {"any", *MakeSigningRequest(key)}, now, hour);
+  struct Case {
+    const char* name;
+    std::string user;
+    std::string shown;
+    absl::Duration recorded;  // the newest expiry that was reported
+    absl::Duration age;
+    bool renews;
+  };
+  const Case cases[] = {
+      {"valid", "alice", certificate, hour, hour / 2, true},
+      {"expired", "alice", certificate, hour, 2 * hour, false},
+      {"expired, and not shown", "alice", "", hour, 2 * hour, false},
+      {"an expired copy of a renewed one", "alice", certificate, 3 * hour, 2 * hour, false},
+      {"valid, and not reported yet", "alice", certificate, -hour, hour / 2, true},
+      {"an agent", AgentUser("host", id), certificate, hour, 99 * hour, true},
+      {"an agent without its certificate", AgentUser("host", id), "", hour, 99 * hour, true},
+      {"a user with a similar name", "agent-smith", certificate, hour, 2 * hour, false},
+  };
+  for (const Case& each : cases) {
+    Registry registry;
+    registry.authorities.mutable_current()->set_client_certificate(own.certificate);
+    stelepb::ClientRecord& record = registry.clients[kClientsPrefix + id];
+    record.set_user(each.user);
+    record.set_expires_ms(absl::ToUnixMillis(now + each.recorded));
+    EXPECT_EQ(FindClient(registry, id, each.shown, now + each.age).ok(), each.renews) << each.name;
+  }
+}
+
 TEST(InviteTest, OnlyTheKeyThatUsedATokenMayRepeatItAndOnlyUnderTheSameCa) {
   stelepb::Authorities authorities;
   stelepb::Invite invite;

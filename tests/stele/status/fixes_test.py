@@ -181,15 +181,28 @@ class SecurityTest(FixCase):
             member.start(*flags).ready()
         self.await_end("unprotected")
 
-    @runs("client-certificates", "stele cert status", "stele cert renew", "stele cert forget")
+    @runs("client-certificates", "stele cert status", "stele cert renew", "stele cert issue",
+          "stele cert forget")
     def test_a_client_certificate_expires(self):
         self.init()
         self.succeed("stele cert issue alice --ttl=10s")
-        for command in "stele cert renew", "stele cert forget":
-            fix = self.await_fix("client-certificates")
-            self.assertIn("alice", self.follow(fix, "stele cert status"))
-            self.follow(fix, command, DIR="alice", USER="alice")
-            self.await_end("client-certificates")
+        fix = self.await_fix("client-certificates")
+        self.assertIn("alice", self.follow(fix, "stele cert status"))
+        self.first.wait_until("expired", lambda: "expired" in self.succeed("stele cert status"))
+        self.follow(fix, "stele cert issue", USER="alice")
+        self.await_end("client-certificates")
+        self.assertIn("Not due", self.follow(fix, "stele cert renew", DIR="alice"))
+        self.succeed("stele cert issue bob --ttl=10s")
+        self.follow(self.await_fix("client-certificates"), "stele cert forget", USER="bob")
+        self.await_end("client-certificates")
+
+    @runs("ca-exposed", "stele cert rotate-ca")
+    def test_a_removed_member_had_the_keys(self):
+        _, second = self.cluster(2)
+        self.succeed(f"stele member remove {self.listed()[second.name]['ID']:x}")
+        second.wait_for_exit()
+        self.follow(self.await_fix("ca-exposed", second.name))
+        self.await_end("ca-exposed")
 
     @runs("ca-rotation", "stele cert status")
     def test_a_rotation_waits_for_a_client(self):

@@ -137,31 +137,26 @@ class SharedClusterTest(TeamCase):
 
     def test_a_certificate_says_what_it_grants(self):
         self.stele("role", "add", "production")
-        earlier = [each["id"] for each in json.loads(self.stele("cert", "status", "-w", "json"))
-                   if each["name"] == "shop"]
         issue = "stele cert issue shop --role production --out second"
-        code, screen = self.on_terminal(None, issue, typed=b"n\n")
-        self.assertEqual(code, 1, screen)
-        self.assertIn("the roles production, shop", screen)
-        self.assertIn(earlier[0], screen)
+        for more in "", " --yes":
+            refused = self.shell(None, issue + more)
+            self.assertEqual(refused.returncode, 1)
         self.assertNotIn("production", self.stele("user", "get", "shop"))
         self.assertFalse((self.root / "second").exists())
-        result = json.loads(self.shell(None, issue + " -w json").stdout)
-        self.assertEqual(result["roles"], ["production", "shop"])
-        self.assertEqual(result["widened_ids"], earlier)
+        self.assertEqual(self.shell(None, re.search("`(stele user .*)`", refused.stderr)[1])
+                         .returncode, 0)
         # The new certificate would have more than its --role says.
-        self.assertEqual(self.on_terminal(None, issue, typed=b"\n")[0], 1)
-        self.assertEqual(self.on_terminal(None, issue + " --yes")[0], 0)
+        self.assertIn("the roles production, shop", self.shell(None, issue).stderr)
+        self.assertFalse((self.root / "second").exists())
+        result = json.loads(self.shell(None, issue + " --yes -w json").stdout)
+        self.assertEqual((result["roles"], result["added_roles"]), (["production", "shop"], []))
         self.assertEqual(self.on_terminal(None, "stele cert issue other --role shop")[0], 0)
         self.assertIn("nothing was changed", self.stele("cert", "issue", "x", "--role=no", code=1))
         self.stele("user", "get", "x", code=1)
         (self.root / "file").touch()
-        self.assertEqual(self.shell(None, "stele cert issue other --role production --out file/x")
+        self.assertEqual(self.shell(None, "stele cert issue x --role production --out file/x")
                          .returncode, 1)
-        self.assertNotIn("production", self.stele("user", "get", "other"))
-        self.stele("cert", "forget", "other")
-        self.assertIn("cert forget", self.shell(
-            None, "stele cert issue other --role production --out third").stderr)
+        self.stele("user", "get", "x", code=1)
 
     def test_suggested_commands_run_as_printed(self):
         self.stele("put", "/shop/a b/pool", 1)

@@ -37,6 +37,7 @@ switches:
   - networkPolicy.(enabled|allowExternal|allowExternalEgress|addExternalClientAccess)
   - backup.(s3VirtualHosted|s3InstanceRole)
   - pdb.create
+  - restore.oldUsers
   - metrics.(serviceMonitor|podMonitor|prometheusRule).enabled
 
 # These must be one of the choices. A single choice is what the chart always does.

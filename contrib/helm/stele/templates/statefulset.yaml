@@ -73,6 +73,9 @@ spec:
             {{- $to := $.Values.restore.to }}
             - {{ kindIs "float64" $to | ternary (int64 $to) $to | print "--to=" | quote }}
             - {{ print "--archive-id=" $.Values.restore.archiveId | quote }}
+            {{- if $.Values.restore.oldUsers }}
+            - --old-users
+            {{- end }}
             {{- range include "stele.archiveFlags" $ | fromJsonArray }}
             - {{ quote . }}
             {{- end }}

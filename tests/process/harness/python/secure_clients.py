@@ -51,6 +51,7 @@ class SecureClientsTest(SecureTest):
         return found["kvs"][0]["create_revision"] if "kvs" in found else None
 
     def issue(self, user, directory, *flags):
+        self.run_client("stele", "user", "grant-role", user, "root")  # if the user exists
         self.stele("cert", "issue", user, "--role=root", "--out", directory, *flags)
         return self.root / directory
 

@@ -1,0 +1,36 @@
+// The changes of settings that revoke certificates, in an order that can be interrupted and begun
+// again. Pure. Apply uses them too, so another result for the same registry needs a new apply rule.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "proto/setting.pb.h"
+#include "src/base/pki/authorities.h"
+
+namespace stele::pki {
+
+// A change that checks a version fails if another writer has made it already.
+using SettingChanges = std::vector<stelepb::SettingChange>;
+
+std::vector<std::string> CertificateIdsOf(const Registry& registry, const std::string& user);
+
+// Ends the renewals of a certificate, and nothing else.
+SettingChanges RemovalOfRecord(const Registry& registry, const std::string& id);
+
+// Revokes the user's certificates of a lower generation.
+stelepb::SettingChange ChangeOfGeneration(const Registry& registry, const std::string& user,
+                                          std::uint64_t generation);
+
+// `revocation` needs only its user, and the name of a removed member if that is the reason.
+SettingChanges RevocationOfId(const Registry& registry, const std::string& id,
+                              stelepb::Revocation revocation);
+
+// Also covers the certificates of which `registry` has no record. The last change is that of the
+// generation. A time in seconds as `generation_min` keeps the number rising after the leader has
+// removed an outdated setting.
+SettingChanges RevocationOfUser(const Registry& registry, const std::string& user,
+                                std::uint64_t generation_min);
+
+}  // namespace stele::pki
