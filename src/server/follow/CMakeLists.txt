@@ -5,7 +5,7 @@ stele_library(stele_follow
           source_clients.cc source_leases.cc source_poll.cc source_users.cc switch_rules.cc
           key_comparison.cc source_revocations.cc switchover.cc view_waits.cc
           access_guard.cc fallback.cc fallback_steps.cc kept_history.cc source_gate.cc source_metrics.cc
-          compacted_history.cc source_rules.cc source_watch.cc users_check.cc
+          source_rules.cc source_watch.cc users_check.cc
           etcd_copy.cc grpc_source.cc snapshot_download.cc source_link.cc store_copy.cc
   LIBS stele_archive stele_backup_state stele_curl stele_enrolment stele_text_files)
 stele_split(stele_follow hot forwarded_call.cc forwarder.cc view_waits.cc)

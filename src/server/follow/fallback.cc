@@ -9,6 +9,7 @@
 #include "src/server/follow/kept_history.h"
 #include "src/server/follow/source_clients.h"
 #include "src/server/follow/source_leases.h"
+#include "src/server/follow/source_users.h"
 
 namespace stele::server {
 namespace {
@@ -19,6 +20,14 @@ absl::Status EndWayBack(const FollowMember& member, const stelepb::FollowPlan& p
     STELE_TRY(member.Halt(plan, absl::StrCat("there is no way back: ", cause.message())));
   }
   return absl::CancelledError();
+}
+
+absl::Status WhyParted(const storage::ReadView& view, std::int64_t source_revision) {
+  if (source_revision < view.follow().plan().promoted_revision()) {
+    return absl::DataLossError("the source has been restored from a backup or set up again");
+  }
+  return source_revision < view.compact_revision() ? CompactedAheadError()
+                                                   : OwnWriteError(source_revision);
 }
 
 absl::Status GiveWay(const FollowMember& member, const storage::ReadView& view,
@@ -46,6 +55,10 @@ absl::Status OwnWriteError(std::int64_t revision) {
       "the source has made a revision of its own near {}, because a client wrote to it or a lease "
       "expired there",
       revision));
+}
+
+absl::Status CompactedAheadError() {
+  return absl::DataLossError("this cluster has compacted revisions that the source lacks");
 }
 
 bool Fallback::IsInDoubt() const {
@@ -101,6 +114,7 @@ absl::Status Fallback::Run() {
   const FallbackStep before = Advance(CheckIsPossible{member_.Leads(), put_revision_});
   if (before.action != FallbackAction::kCheckEtcd) return absl::OkStatus();
   absl::Status status = CheckEtcd().status();
+  if (status.ok() && before.next.in_doubt_since) status = TakeUsersOfKeptSource(member_);
   const Result failure = absl::IsCancelled(status) ? Result::kCancelled : Result::kFailed;
   const FallbackStep after = Advance(
       CheckHasEnded{before.next.in_doubt_since, status.ok() ? Result::kUnchanged : failure,
@@ -146,13 +160,8 @@ absl::StatusOr<std::int64_t> Fallback::CheckEtcd() const {
   }
   const KeptVerdict verdict = JudgeKeptSource(signs, is_in_doubt || WasAway());
   if (verdict == KeptVerdict::kKeep) return revision;
-  if (verdict == KeptVerdict::kFreeze) {
-    return EndWayBack(
-        member_, plan,
-        revision < plan.promoted_revision()
-            ? absl::DataLossError("the source has been restored from a backup or set up again")
-            : OwnWriteError(revision));
-  }
+  if (verdict == KeptVerdict::kFreeze)
+    return EndWayBack(member_, plan, WhyParted(**view, revision));
   if (member_.Leads()) GiveWay(member_, **view, verdict).IgnoreError();  // the next look repeats it
   return absl::CancelledError();
 }

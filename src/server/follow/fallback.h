@@ -17,6 +17,7 @@ inline constexpr char kFallbackTask[] = "cannot look at the former source";
 
 // The error for an etcd whose history has diverged from this cluster's.
 absl::Status OwnWriteError(std::int64_t revision);
+absl::Status CompactedAheadError();
 
 class Fallback {
  public:

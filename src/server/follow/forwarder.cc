@@ -172,12 +172,13 @@ class Forwarder::Write final : public RoutedRequest {
         command_.compact().revision() > view->current_revision()) {
       return ProposeHere();
     }
+    // With the silence, the leader has recorded which revisions the source has.
+    if (view->follow().plan().is_source_silent()) return ProposeHere();
     deps_.source->Call(BarrierCall(kRepeatableTimeout),
                        [self = Shared(this)](const absl::StatusOr<std::string>& bytes) {
                          const auto source = Parsed<etcdserverpb::TxnResponse>(bytes);
-                         const bool waits = source.ok() ? source->header().revision() <
-                                                              self->command_.compact().revision()
-                                                        : !IsUnreachable(source.status());
+                         const bool waits = !source.ok() || source->header().revision() <
+                                                                self->command_.compact().revision();
                          if (!waits) return self->ProposeHere();
                          self->deps_.after(kCompactionPause, [self] { self->Route(); });
                        });

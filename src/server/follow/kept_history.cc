@@ -7,7 +7,6 @@
 
 #include "absl/functional/function_ref.h"
 #include "src/base/status_macros.h"
-#include "src/server/follow/compacted_history.h"
 #include "src/server/follow/source_watch.h"
 #include "src/storage/mvcc/errors.h"
 
@@ -139,47 +138,42 @@ absl::StatusOr<bool> HasClientWrites(const FollowMember& member, const storage::
   return !*has_read_all;  // in doubt, etcd is left to its clients
 }
 
-// Reads those of etcd's revisions from `first` to `last` that are later than its compaction.
-absl::StatusOr<RecentChanges> ReadRecentChanges(const FollowMember& member, std::int64_t first,
-                                                std::int64_t last) {
-  const absl::Duration end = member.Now() + kFirstResponseMax;
-  while (first <= last) {
-    RecentChanges changes{.first = first, .last = last};
-    // An older etcd drops the deletions of its compact revision, so that one must not be `first`.
-    SourceWatch watch(member, first - 1);
-    const absl::StatusOr<bool> has_read_all =
-        ReadEventsUpTo(member, &watch, last, end, [&](const mvccpb::Event& event) {
-          changes.Add(event);
-          return true;
-        });
-    if (has_read_all.value_or(false)) return changes;
-    if (has_read_all.ok()) return absl::DeadlineExceededError("it does not send its history");
-    if (has_read_all.status() != storage::CompactedError()) return has_read_all.status();
-    if (watch.compact_revision() > last) return absl::AbortedError("its revision has moved");
-    first = watch.compact_revision() + 1;
-  }
-  return RecentChanges{.first = first, .last = last};
+// Whether etcd's revisions after `shipped` and up to `last` may be more than expiries of leases.
+absl::StatusOr<bool> MayHaveClientWrites(const FollowMember& member, std::int64_t shipped,
+                                         std::int64_t last) {
+  absl::Status failure;
+  const auto is_expiry = [&](const mvccpb::Event& event) {
+    if (event.type() == mvccpb::Event::PUT) return false;
+    const absl::StatusOr<std::string> version = VersionAtSource(member, event.kv().key(), shipped);
+    failure = version.status();
+    mvccpb::KeyValue kv;
+    return version.ok() && kv.ParseFromString(*version) && kv.lease() != 0;
+  };
+  SourceWatch watch(member, shipped + 1);
+  const absl::StatusOr<bool> has_read_all =
+      ReadEventsUpTo(member, &watch, last, member.Now() + kFirstResponseMax, is_expiry);
+  failure.Update(has_read_all.status());
+  // Someone else has compacted it, and may have written too.
+  if (failure == storage::CompactedError()) return true;
+  if (!failure.ok()) return failure;
+  return !*has_read_all;
 }
 
-// For an etcd whose `last` revision is older than this cluster's compaction.
+// For an etcd whose `last` revision is older than this cluster's compaction. Nothing is left to
+// compare it with, so only the revisions that are known to have been shipped count as this
+// cluster's.
 absl::StatusOr<KeptSigns> ExamineCompactedRevisions(const FollowMember& member,
                                                     const storage::ReadView& view,
                                                     std::int64_t last) {
-  const std::int64_t oldest =
-      std::max(last - kRevisionsRead, view.follow().plan().promoted_revision()) + 1;
-  KeptSigns signs{.cannot_catch_up = HasCompactedAfter(view, last)};
-  if (oldest > last) return signs;
+  const stelepb::FollowPlan& plan = view.follow().plan();
+  const std::int64_t shipped =
+      std::max({plan.promoted_revision(), plan.shipped_revision(), member.board->arrived()});
+  // Of its compacted revisions, the store can still read the newest.
+  KeptSigns signs{.has_own_revisions = last != shipped,
+                  .cannot_catch_up = last + 1 < view.compact_revision()};
+  if (last <= shipped) return signs;
   if (!member.Leads()) return absl::UnavailableError("the leader has yet to compare the histories");
-  STELE_TRY_ASSIGN(const RecentChanges changes, ReadRecentChanges(member, oldest, last));
-  STELE_TRY_ASSIGN(const CompactedComparison found, CompareWithCompacted(view, changes, oldest));
-  signs.has_own_revisions = found.differs;
-  signs.has_clients = found.has_client_writes;
-  if (!found.unseen) return signs;
-  STELE_TRY_ASSIGN(const std::string theirs, VersionAtSource(member, found.unseen->key(), last));
-  // The histories parted in revisions that someone else has compacted, so nobody can tell why.
-  if (theirs != found.unseen->SerializeAsString()) {
-    signs.has_own_revisions = signs.has_clients = true;
-  }
+  STELE_TRY_ASSIGN(signs.has_clients, MayHaveClientWrites(member, shipped, last));
   return signs;
 }
 

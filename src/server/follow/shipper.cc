@@ -9,6 +9,7 @@
 #include "src/raft/check.h"
 #include "src/server/follow/fence.h"
 #include "src/server/follow/mirror.h"
+#include "src/server/follow/source_users.h"
 #include "src/server/follow/switch_rules.h"
 #include "src/storage/mvcc/errors.h"
 
@@ -40,6 +41,7 @@ absl::Status Shipper::Run() {
   if (member_.Now() < quiet_until_) return absl::OkStatus();
   absl::Status status = Unfreeze();
   if (status.ok()) status = FindPosition();
+  if (status.ok()) status = TakeUsersOfKeptSource(member_);
   if (status.ok()) status = ShipWhileLeading();
   if (!absl::IsDataLoss(status) || status == storage::CorruptError()) return status;
   return member_.Halt(plan_, "there is no way back: " + std::string(status.message()));
@@ -107,9 +109,7 @@ absl::Status Shipper::ShipSome(const storage::ReadView& view) {
   std::int64_t next = 0;
   absl::Status read = view.ReadEvents(all, all, shipped_ + 1, /*with_prev_kv=*/false, kShipBytes,
                                       kShipRevisions, &batches, &next);
-  if (read == storage::CompactedError()) {
-    return absl::DataLossError("this cluster has compacted revisions that the source lacks");
-  }
+  if (read == storage::CompactedError()) return CompactedAheadError();
   if (!read.ok()) return read;
   std::vector<RevisionTxn> revisions;
   LeaseTtls wanted;

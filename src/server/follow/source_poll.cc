@@ -127,7 +127,10 @@ void NoteSilence(const FollowMember& member, const FollowPlan& seen, bool is_sil
   }
   member
       .Amend([&](FollowPlan* plan) {
-        if (plan->is_source_silent() == is_silent) return false;
+        if (is_silent && ShipsToSource(*plan)) {
+          plan->set_shipped_revision(std::max(plan->shipped_revision(), member.board->arrived()));
+        }
+        if (plan->is_source_silent() == is_silent) return true;
         plan->set_confirmed_ms(std::max(plan->confirmed_ms(), member.board->confirmed_ms()));
         plan->set_is_source_silent(is_silent);
         return true;

@@ -1,6 +1,5 @@
 #include "src/server/follow/source_users.h"
 
-#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -10,14 +9,11 @@
 #include "src/server/follow/source_metrics.h"
 #include "src/server/follow/users_check.h"
 #include "src/storage/auth/auth_errors.h"
+#include "src/storage/state_machine/apply_rules.h"
 #include "src/storage/tables/follow_rules.h"
 
 namespace stele::server {
 namespace {
-
-// The pace of snapshots while the source does not tell whether its users have changed.
-constexpr std::uint64_t kBlindBytesPerSecond = 200'000;
-constexpr absl::Duration kBlindPauseMin = absl::Seconds(10);
 
 absl::Status ProposeUsers(const FollowMember& member, const storage::ReadView& before,
                           const stelepb::CopiedUsers& users) {
@@ -92,8 +88,22 @@ absl::Status RefreshUsers(const FollowMember& member, std::optional<absl::Durati
   return TakeUsers(member, *before, head.users);
 }
 
+absl::Status TakeUsersOfKeptSource(const FollowMember& member) {
+  if (!storage::IsFinalizedFor(storage::ApplyRule::kSafeDefaults, *member.View())) {
+    return absl::OkStatus();
+  }
+  STELE_TRY_ASSIGN(const auto version, ReadUsersVersion(member, kSourceTimeout));
+  const auto is_current = [wanted = version](const storage::ReadView& view) {
+    return wanted.revision <= view.auth().revision() &&
+           (!wanted.is_enabled || (view.auth().enabled() && wanted.revision != 0));
+  };
+  // A forwarded change reaches this cluster a moment after the source.
+  if (member.AwaitView(is_current, absl::Milliseconds(300)).ok()) return absl::OkStatus();
+  if (!member.Leads()) return absl::UnavailableError("the leader has yet to compare the users");
+  return RefreshUsers(member);
+}
+
 absl::Status UsersUpkeep::Run(const FollowMember& member) {
-  const absl::Duration began = member.Now();
   const auto barrier = member.Barrier();
   STELE_TRY_ASSIGN(const auto version,
                    barrier.ok() ? ReadUsersVersion(member, kSourceTimeout) : barrier.status());
@@ -104,24 +114,15 @@ absl::Status UsersUpkeep::Run(const FollowMember& member) {
   const auto matches = [wanted = version](const auto& view) { return wanted.Matches(view); };
   const bool has_changed =
       !member.AwaitView(matches, absl::Milliseconds(200)).ok() && copied_ != versions();
-  const bool may_have_changed = version.is_enabled && version.revision == 0;
   // A snapshot of a large source may be minutes away.
-  if ((has_changed && version.is_enabled) || (may_have_changed && began >= blind_check_due_)) {
-    const Reader::View view = member.View();
-    const storage::AuthState& auth = view->auth();
-    blind_check_due_ = began + absl::Seconds(5) +
-                       absl::Milliseconds(50 * (auth.users().size() + auth.roles().size()));
+  if (version.is_enabled && (has_changed || version.revision == 0)) {
     STELE_TRY(member.users->AwaitConfirmed());
   }
-  const bool is_copy_due = (has_changed && !version.Matches(*member.View())) ||
-                           member.Plan().awaits_users() ||
-                           (may_have_changed && began >= blind_copy_due_);
+  const bool is_copy_due =
+      (has_changed && !version.Matches(*member.View())) || member.Plan().awaits_users();
   if (!is_copy_due) return absl::OkStatus();
   STELE_TRY(RefreshUsers(member));
   copied_ = versions();
-  const absl::Duration pause =
-      absl::Seconds(member.replica.facts->store_bytes() / kBlindBytesPerSecond);
-  blind_copy_due_ = began + std::clamp(pause, kBlindPauseMin, absl::Minutes(10));
   return absl::OkStatus();
 }
 

@@ -39,14 +39,16 @@ absl::Status TakeUsersWithoutHashes(const FollowMember& member, const storage::R
 absl::Status RefreshUsers(const FollowMember& member,
                           std::optional<absl::Duration> limit = std::nullopt);
 
+// Takes the users of an etcd that is kept current, if they may have changed there while this
+// cluster was away. Only the leader can, so the other members fail until it has.
+absl::Status TakeUsersOfKeptSource(const FollowMember& member);
+
 // Refreshes the users when they have changed at the source. For one thread of the leader.
 class UsersUpkeep {
  public:
   absl::Status Run(const FollowMember& member);
 
  private:
-  absl::Duration blind_copy_due_;
-  absl::Duration blind_check_due_;
   // The source's version and the revision here after the last copy. etcd's members can disagree on
   // the revision, and that must not lead to one snapshot after another.
   std::tuple<bool, std::uint64_t, std::uint64_t> copied_;

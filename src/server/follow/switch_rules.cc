@@ -19,7 +19,7 @@ absl::Status Unfit(const std::string& why) {
 }
 
 absl::Status CheckOperatorRequest(const FollowPlan& plan, FollowRequest::Action action) {
-  if (plan.has_request()) return Unfit("another switch is in progress; see `stele follow status`");
+  if (HoldsRequests(plan)) return Unfit("another switch is in progress; see `stele follow status`");
   if (plan.phase() == FollowPlan::ALONE) return Unfit("this cluster follows no other");
   const bool is_promoted = plan.phase() == FollowPlan::PROMOTED;
   if (action == FollowRequest::PROMOTE || action == FollowRequest::FORCE) {
@@ -117,14 +117,18 @@ void ReplaceFence(std::uint64_t next, FollowPlan* plan) {
 }
 
 absl::StatusOr<FollowPlan> PlanWithRequest(const FollowPlan& plan, const FollowRequest& request) {
+  FollowPlan next = plan;
+  if (plan.has_request() && request.id() == plan.request().id()) {
+    next.clear_awaits_caller();
+    return next;
+  }
   if (request.action() == FollowRequest::STATUS) return plan;
   if (request.id() == 0 || !FollowRequest::Action_IsValid(request.action())) {
     return absl::InvalidArgumentError("stele: the request needs an ID and a known action");
   }
   if (request.action() >= FollowRequest::DEMOTE) return PlanForFollower(plan, request);
-  if (request.id() == plan.request().id() || request.id() == plan.answered_request()) return plan;
+  if (request.id() == plan.answered_request()) return plan;
   STELE_TRY(CheckOperatorRequest(plan, request.action()));
-  FollowPlan next = plan;
   *next.mutable_request() = request;
   return next;
 }
@@ -139,6 +143,10 @@ SwitchStep NextStep(const FollowPlan& plan, const SwitchAttempt& attempt, absl::
     return attempt.level_revision ? SwitchStep::kCommit : SwitchStep::kLevel;
   }
   if (!attempt.is_prepared) return SwitchStep::kPrepare;
+  if (attempt.needs_caller && !attempt.asked_at) return SwitchStep::kAsk;
+  if (attempt.asked_at && plan.awaits_caller()) {
+    return now - *attempt.asked_at < kCallerPatience ? SwitchStep::kWait : SwitchStep::kRefuse;
+  }
   const FollowRequest::Action action = plan.request().action();
   const bool pauses = action == FollowRequest::PROMOTE || action == FollowRequest::BACK;
   return pauses ? SwitchStep::kHold : SwitchStep::kCommit;
@@ -148,6 +156,10 @@ FollowPlan PlanAfter(SwitchStep step, FollowPlan plan, const SwitchAttempt& atte
                      absl::Duration now, std::uint64_t fence) {
   STELE_CHECK(plan.has_request());
   STELE_CHECK_IMPLIES(step == SwitchStep::kCommit && HoldsRequests(plan), attempt.level_revision);
+  const bool is_abandoned = attempt.asked_at && plan.awaits_caller();
+  STELE_CHECK_IMPLIES(is_abandoned, step == SwitchStep::kRefuse);
+  plan.set_awaits_caller(step == SwitchStep::kAsk);
+  if (step == SwitchStep::kAsk) return plan;
   if (step == SwitchStep::kHold) {
     STELE_CHECK(!HoldsRequests(plan));
     const bool promotes = plan.request().action() == FollowRequest::PROMOTE;
@@ -166,6 +178,8 @@ FollowPlan PlanAfter(SwitchStep step, FollowPlan plan, const SwitchAttempt& atte
         attempt.held_since ? "the switch did not finish within 2 s"
                            : "nothing was switched, because the leader has changed; try again";
     plan.set_refusal(attempt.failure.empty() ? otherwise : attempt.failure);
+    if (is_abandoned)
+      plan.set_refusal("nothing was switched, because the caller had stopped asking");
     if (plan.phase() == FollowPlan::RETURNING) plan.set_phase(FollowPlan::PROMOTED);
     if (plan.phase() == FollowPlan::FREEZING) {
       *plan.mutable_refusal() +=

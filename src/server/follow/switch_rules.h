@@ -14,6 +14,8 @@ namespace stele::server {
 // The longest time for which a switch holds requests. After that, it is abandoned. A member that
 // is in doubt holds them too, without a limit (fallback_steps.h).
 inline constexpr absl::Duration kHoldMax = absl::Seconds(2);
+// How long a prepared switch waits for a sign of its caller.
+inline constexpr absl::Duration kCallerPatience = absl::Seconds(10);
 // What a forced promotion adds to the revision, so that clients notice what is lost.
 inline constexpr std::int64_t kForcedJump = 1'000'000'000;
 
@@ -30,13 +32,17 @@ inline bool ShipsToSource(const stelepb::FollowPlan& plan) {
 // Gives the fence up, so that it is lifted, and takes `next` as the new one.
 void ReplaceFence(std::uint64_t next, stelepb::FollowPlan* plan);
 
-// The plan once the request is accepted. It is unchanged if there is nothing to do.
+// The plan once the request is accepted. It is unchanged if there is nothing to do. A new request
+// replaces one that holds no clients' requests yet, because the caller of that one may be gone.
 absl::StatusOr<stelepb::FollowPlan> PlanWithRequest(const stelepb::FollowPlan& plan,
                                                     const stelepb::FollowRequest& request);
 
 // What the leader has done for the plan's request. A new leader starts with none of it.
 struct SwitchAttempt {
   bool is_prepared = false;
+  // False until the cluster is finalized: members of 0.7.0 do not pass the caller's sign on.
+  bool needs_caller = false;
+  std::optional<absl::Duration> asked_at;
   bool is_source_stele = false;
   std::optional<absl::Duration> held_since;
   // Both clusters have this revision and the same leases, and neither takes writes.
@@ -47,8 +53,10 @@ struct SwitchAttempt {
 enum class SwitchStep : std::uint8_t {
   kNone,
   kPrepare,  // all checks that take time
-  kHold,     // commit FREEZING or RETURNING
-  kLevel,    // freeze the source and copy the rest; or write the rest to it
+  kAsk,      // commit that the caller must show that it still waits
+  kWait,
+  kHold,   // commit FREEZING or RETURNING
+  kLevel,  // freeze the source and copy the rest; or write the rest to it
   kCommit,
   kRefuse,
 };
@@ -56,7 +64,7 @@ enum class SwitchStep : std::uint8_t {
 SwitchStep NextStep(const stelepb::FollowPlan& plan, const SwitchAttempt& attempt,
                     absl::Duration now);
 
-// The plan after kHold, kCommit or kRefuse. `fence` is an ID that was never used.
+// The plan after kAsk, kHold, kCommit or kRefuse. `fence` is an ID that was never used.
 stelepb::FollowPlan PlanAfter(SwitchStep step, stelepb::FollowPlan plan,
                               const SwitchAttempt& attempt, absl::Duration now,
                               std::uint64_t fence);

@@ -14,6 +14,7 @@
 #include "src/server/follow/source_revocations.h"
 #include "src/server/follow/source_users.h"
 #include "src/server/runtime/mutation.h"
+#include "src/storage/state_machine/apply_rules.h"
 #include "src/storage/tables/follow_rules.h"
 
 namespace stele::server {
@@ -58,10 +59,13 @@ absl::Status Switchover::Run() {
     const SwitchStep step = NextStep(plan, attempt_, member_.Now());
     absl::Status status;
     if (step == SwitchStep::kNone) return RemoveKeeperMark(plan);
+    if (step == SwitchStep::kWait) break;
     if (step == SwitchStep::kPrepare) {
       status = Prepare(plan);
       member_.board->SetActivity("");
       attempt_.is_prepared = true;
+      attempt_.needs_caller =
+          storage::IsFinalizedFor(storage::ApplyRule::kSafeDefaults, *member_.View());
     } else if (step == SwitchStep::kLevel) {
       const bool freezes = plan.phase() == stelepb::FollowPlan::FREEZING;
       status = Prefix("the switch was given up: ", freezes ? FreezeSource(plan) : HandBack());
@@ -102,6 +106,7 @@ absl::Status Switchover::CommitStep(SwitchStep step, const stelepb::FollowPlan& 
         return true;
       },
       commits ? attempt_.level_revision.value_or(0) : 0, is_forced ? kForcedJump : 0);
+  if (step == SwitchStep::kAsk && status.ok()) attempt_.asked_at = member_.Now();
   if (const stelepb::FollowPlan now = member_.Plan(); status.ok() && !now.has_request()) {
     spdlog::info("follow: {}: {}", stelepb::FollowRequest::Action_Name(plan.request().action()),
                  now.refusal().empty() ? "done" : now.refusal());

@@ -20,7 +20,8 @@ class Switchover {
   Switchover(const FollowMember* member, SourceClients* clients, std::int64_t quota_bytes)
       : member_(*member), clients_(*clients), quota_bytes_(quota_bytes) {}
 
-  // Blocks until there is no request, or this member cannot commit the next step.
+  // Blocks until there is no request, it awaits its caller, or this member cannot commit the next
+  // step.
   absl::Status Run();
 
  private:

@@ -1,6 +1,7 @@
 #include "src/server/follow/users_check.h"
 
 #include <algorithm>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -80,12 +81,21 @@ bool IsSmall(const FollowMember& member) {
   return status.ok() && status->dbsize() <= kQuickSnapshotBytes;
 }
 
-bool HasSameUsers(const storage::AuthState& copy, const stelepb::CopiedUsers& source) {
-  const auto same = [](const auto& ours, const auto& theirs) {
-    return ours.second->SerializeAsString() == theirs.SerializeAsString();
-  };
-  return copy.enabled() && std::ranges::equal(copy.users(), source.users(), same) &&
-         std::ranges::equal(copy.roles(), source.roles(), same);
+// Whether every member of the source answers at an endpoint, and is newer than etcd 3.4.
+bool HasOnlyNewerMembers(const FollowMember& member) {
+  std::set<std::uint64_t> newer;
+  for (int i = 0; i < std::ssize(member.source->endpoints()); ++i) {
+    const auto status = member.Call<etcdserverpb::StatusResponse>(
+        {"/etcdserverpb.Maintenance/Status", "", kCheckTimeout, i});
+    if (status.ok() && !status->version().starts_with("3.4.")) {
+      newer.insert(status->header().member_id());
+    }
+  }
+  const auto listed = member.Call<etcdserverpb::MemberListResponse>(
+      {"/etcdserverpb.Cluster/MemberList", "", kCheckTimeout});
+  return listed.ok() && std::ranges::all_of(listed->members(), [&newer](const auto& each) {
+           return newer.contains(each.id());
+         });
 }
 
 }  // namespace
@@ -155,10 +165,11 @@ bool UsersCheck::KnowsAuthStatus() {
   const auto status = member_.SourceStatus(kCheckTimeout);
   if (!status.ok()) return false;
   release_read_at_ = member_.Now();
-  knows_auth_status_ = !status->version().starts_with("3.4.");
+  const bool knew_it = std::exchange(knows_auth_status_, !status->version().starts_with("3.4."));
   if (status->version().starts_with("3.5.")) {
     const std::string page = member_.source->MetricsPage(kAnyEndpoint, kCheckTimeout).value_or("");
-    knows_auth_status_ = SumOfMetric(page, "etcd_cluster_version", "=\"3.5") > 0;
+    knows_auth_status_ = page.empty() ? knew_it || HasOnlyNewerMembers(member_)
+                                      : SumOfMetric(page, "etcd_cluster_version", "=\"3.5") > 0;
   }
   return knows_auth_status_;
 }
@@ -167,8 +178,14 @@ bool UsersCheck::KnowsAuthStatus() {
 absl::StatusOr<UsersVersion> UsersCheck::ReadVersion(std::int64_t* revision) {
   const bool is_etcd = FollowsEtcd(member_.Plan());
   // Without authentication, etcd is asked in a way that adds nothing to its log.
-  const bool is_on = member_.View()->auth().enabled();
-  if (!is_etcd || (is_on && KnowsAuthStatus())) {
+  if (is_etcd && !member_.View()->auth().enabled()) {
+    pace_.OnTaken(1);
+    STELE_TRY_ASSIGN(const auto barrier, member_.Barrier(kCheckTimeout));
+    *revision = barrier.revision();
+    STELE_TRY_ASSIGN(const bool is_on, IsSourceAuthOn(member_, kCheckTimeout));
+    if (!is_on) return UsersVersion{};
+  }
+  if (!is_etcd || KnowsAuthStatus()) {
     pace_.OnTaken(is_etcd ? 1 : 0);
     STELE_TRY_ASSIGN(const auto status, member_.Call<etcdserverpb::AuthStatusResponse>(
                                             {.path = "/etcdserverpb.Auth/AuthStatus",
@@ -178,13 +195,16 @@ absl::StatusOr<UsersVersion> UsersCheck::ReadVersion(std::int64_t* revision) {
     *revision = status.header().revision();
     return UsersVersion{status.enabled(), status.authrevision()};
   }
-  pace_.OnTaken(1);
+  pace_.OnTaken(1 + kEntriesPerMetricsPage);
   STELE_TRY_ASSIGN(const auto barrier, member_.Barrier(kCheckTimeout));
   *revision = barrier.revision();
-  STELE_TRY_ASSIGN(const bool is_on_now, is_on ? true : IsSourceAuthOn(member_, kCheckTimeout));
-  if (!is_on_now) return UsersVersion{};
-  pace_.OnTaken(kEntriesPerMetricsPage);
-  return ReadUsersVersion(member_, kCheckTimeout);
+  STELE_TRY_ASSIGN(const auto version, ReadUsersVersion(member_, kCheckTimeout));
+  if (version.revision != 0) return version;
+  STELE_TRY_ASSIGN(const bool is_on, IsSourceAuthOn(member_, kCheckTimeout));
+  if (!is_on) return UsersVersion{};
+  return absl::UnavailableError(
+      "nothing is copied or forwarded, because the source does not tell when a password changes. "
+      "Give --follow the client URLs of all its members, which for etcd 3.4 must serve /metrics");
 }
 
 absl::Status UsersCheck::Compare() {
@@ -194,10 +214,8 @@ absl::Status UsersCheck::Compare() {
     return view.auth().enabled() && view.auth().revision() >= wanted.revision;
   };
   // A forwarded change reaches this cluster a moment after the source.
-  const bool is_current =
-      !version.is_enabled ||
-      (version.revision != 0 &&
-       (has_it(*member_.View()) || member_.AwaitView(has_it, absl::Milliseconds(300)).ok()));
+  const bool is_current = !version.is_enabled || has_it(*member_.View()) ||
+                          member_.AwaitView(has_it, absl::Milliseconds(300)).ok();
   if (!is_current) STELE_TRY(TakeChanges(*member_.View(), version));
   confirmed_revision_ = revision;
   return absl::OkStatus();
@@ -206,7 +224,7 @@ absl::Status UsersCheck::Compare() {
 // A snapshot shows whose password has changed. Without one, apply ends all tokens unless the other
 // changes explain the new revision.
 absl::Status UsersCheck::TakeChanges(const storage::ReadView& before, const UsersVersion& version) {
-  if (version.revision != 0 && IsSmall(member_)) {
+  if (IsSmall(member_)) {
     absl::Status copied = RefreshUsers(member_, kCheckTimeout);
     if (copied.ok() || copied == storage::FollowStateChangedError()) return copied;
   }
@@ -214,18 +232,12 @@ absl::Status UsersCheck::TakeChanges(const storage::ReadView& before, const User
   stelepb::CopiedUsers users;
   STELE_TRY(ReadRoles(member_, copy, &users));
   STELE_TRY(ReadUsers(member_, copy, &users));
-  if (version.revision == 0) {
-    pace_.OnTaken(static_cast<std::uint64_t>(users.users_size()) +
-                  static_cast<std::uint64_t>(users.roles_size()));
-    if (HasSameUsers(copy, users)) return absl::OkStatus();
-  } else {
-    std::int64_t revision = 0;
-    STELE_TRY_ASSIGN(const UsersVersion after, ReadVersion(&revision));
-    if (after.revision != version.revision) return storage::FollowStateChangedError();
-  }
+  std::int64_t revision = 0;
+  STELE_TRY_ASSIGN(const UsersVersion after, ReadVersion(&revision));
+  if (after.revision != version.revision) return storage::FollowStateChangedError();
   users.set_enabled(true);
   // Open watches are checked again when the revision changes.
-  users.set_revision(version.revision == 0 ? copy.revision() + 1 : version.revision);
+  users.set_revision(version.revision);
   return TakeUsersWithoutHashes(member_, before, users);
 }
 

@@ -6,8 +6,8 @@
 
 namespace stele::follow {
 
-// Returns the plan once the request has succeeded. Sending it again does no harm. Shows on the
-// standard error what the leader is doing.
+// Returns the plan once the request has succeeded. The leader switches only while this keeps
+// asking. Shows on the standard error what the leader is doing.
 absl::StatusOr<stelepb::FollowPlan> Request(const cli::Session& session,
                                             const client::Caller& caller,
                                             stelepb::FollowRequest request);

@@ -169,8 +169,14 @@ class HarmCase(FollowTest):
         super().setUp()
         (self.etcd,) = self.source = self.etcd_cluster(1)
 
-    def proxy(self):
-        proxy = RecordingProxy(self.etcd)
+    def is_etcd_3_4(self):
+        return self.etcd.call("Maintenance", "Status").version.startswith("3.4.")
+
+    def proxy(self, has_metrics=None):
+        """By default it serves /metrics only if nothing else tells of changes to users."""
+        if has_metrics is None:
+            has_metrics = bool(self.etcd.credentials) and self.is_etcd_3_4()
+        proxy = RecordingProxy(self.etcd, has_metrics)
         self.addCleanup(proxy.cut)
         return proxy
 

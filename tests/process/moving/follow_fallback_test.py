@@ -7,7 +7,7 @@ import subprocess
 
 from follow_case import HarmCase, is_frozen, start_steled
 from follow_test import REFUSED
-from moving_case import EVERYTHING, enable_auth, end_all, main
+from moving_case import EVERYTHING, enable_auth, end_all, main, start_all
 from waiting import eventually
 from wire_client import failure_of
 
@@ -86,6 +86,35 @@ class FallbackTest(HarmCase):
         self.compact_beyond_etcd(b"a", b"b", b"c", b"d")
         self.etcd.call("KV", "Compact", revision=self.etcd.put(b"only in etcd"))
         self.expect_etcd_left_to_its_clients()
+
+    def test_a_compaction_hides_no_write_to_a_key_that_the_cluster_has_overwritten(self):
+        self.compact_beyond_etcd(b"k", b"k", b"k", b"k")
+        self.etcd.put(b"k", b"only in etcd")
+        self.expect_etcd_left_to_its_clients()
+
+    def test_a_change_of_users_alone_is_taken_before_any_request_is_served(self):
+        enable_auth(self.source)
+        self.promote("--ignore-clients", members=self.follow(self.source, 3, flags=self.login()))
+        end_all(self.members)
+        self.etcd.call("Auth", "UserDelete", name="alice")
+        start_all(self.members, start_steled)
+        for member in self.members:
+            member.revision()
+            self.assertEqual(member.call("Auth", "UserList").users, ["root"])
+        self.assertEqual(self.status(self.members)["phase"], "promoted")
+
+    def test_a_way_back_whose_command_was_killed_does_not_happen(self):
+        self.promote("--ignore-clients")
+        end_all(self.source)
+        self.member.put(b"k", b"new")
+        with subprocess.Popen(self.command(self.members, "follow", "back"),
+                              stderr=subprocess.PIPE, text=True) as back:
+            self.assertIn("waiting until the source is current", back.stderr.readline())
+            back.kill()
+        self.etcd.start_etcd()
+        self.member.wait_for_log("nothing was switched, because the caller had stopped asking")
+        self.assertEqual(self.status(self.members)["phase"], "promoted")
+        self.at(self.members, "follow", "back")
 
     def test_a_compaction_hides_no_watch_at_etcd(self):
         self.compact_beyond_etcd(b"a", b"b", flags=())

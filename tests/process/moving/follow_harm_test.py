@@ -177,7 +177,23 @@ class UsersTest(HarmCase):
         member.call("Auth", "UserChangePassword", name="alice", password="new")
         member.put(b"k")
 
-    def test_rights_end_without_metrics_and_without_a_snapshot(self):
+    def test_no_token_outlives_its_password_without_metrics(self):
+        enable_auth(self.source)
+        proxy = self.proxy(has_metrics=False)
+        (member,) = members = self.follow([proxy], flags=self.login())
+        alice = self.client_of(member, "alice")
+        proxy.refused.add("Snapshot")
+        self.etcd.call("Auth", "UserChangePassword", name="alice", password="new")
+        self.etcd.put(b"a/secret")
+        self.assertTrue(failure_of(lambda: alice.put(b"a/1")))
+        self.assertTrue(failure_of(lambda: alice.range(b"a/secret")))
+        if self.is_etcd_3_4():
+            self.await_status(members, "refused", lambda now: "/metrics" in str(now["problems"]))
+        else:
+            alice.login("alice", "new")
+            alice.put(b"a/1")
+
+    def test_rights_end_without_a_snapshot(self):
         for number in range(4):
             self.etcd.put(b"%d" % number, os.urandom(1_000_000))
         enable_auth(self.source)

@@ -322,7 +322,7 @@ class SecurityTest(FollowTest):
 
     def test_a_write_that_was_sent_before_a_login_is_sent_again(self):
         (etcd,) = self.etcd_cluster(1)
-        proxy, has_logged_in = RecordingProxy(etcd), threading.Event()
+        proxy, has_logged_in = RecordingProxy(etcd, has_metrics=True), threading.Event()
         self.addCleanup(proxy.cut)
         password = self.root / "password"
         password.write_text("root's password")

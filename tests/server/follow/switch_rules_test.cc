@@ -66,6 +66,47 @@ TEST(SwitchRulesTest, ALateStepOrANewLeaderGivesTheFenceUp) {
   }
 }
 
+TEST(SwitchRulesTest, APreparedSwitchGoesOnOnlyIfItsCallerStillAsks) {
+  FollowPlan plan;
+  plan.set_phase(FollowPlan::PROMOTED);
+  plan.set_keeps_source(true);
+  plan = *PlanWithRequest(plan, RequestOf(FollowRequest::BACK, 7));
+  SwitchAttempt attempt;
+  attempt.is_prepared = attempt.needs_caller = true;
+  ASSERT_EQ(NextStep(plan, attempt, {}), SwitchStep::kAsk);
+  plan = PlanAfter(SwitchStep::kAsk, plan, attempt, {}, 100);
+  attempt.asked_at = absl::ZeroDuration();
+  struct Case {
+    const char* name;
+    FollowRequest sent;
+    absl::Duration now;
+    SwitchStep step;
+  };
+  const Case cases[] = {
+      {"its caller asks", RequestOf(FollowRequest::STATUS, 7), {}, SwitchStep::kHold},
+      {"its caller repeats it", RequestOf(FollowRequest::BACK, 7), {}, SwitchStep::kHold},
+      {"another one asks", RequestOf(FollowRequest::STATUS, 0), {}, SwitchStep::kWait},
+      {"too late", RequestOf(FollowRequest::STATUS, 8), kCallerPatience, SwitchStep::kRefuse},
+  };
+  for (const Case& each : cases) {
+    EXPECT_EQ(NextStep(*PlanWithRequest(plan, each.sent), attempt, each.now), each.step)
+        << each.name;
+  }
+  const FollowPlan ended = PlanAfter(SwitchStep::kRefuse, plan, attempt, kCallerPatience, 100);
+  EXPECT_EQ(ended.phase(), FollowPlan::PROMOTED);
+  EXPECT_TRUE(ShipsToSource(ended));
+  EXPECT_FALSE(ended.has_request() || ended.awaits_caller());
+}
+
+TEST(SwitchRulesTest, ANewRequestReplacesOneThatHoldsNoRequestsYet) {
+  FollowPlan plan;
+  plan.set_phase(FollowPlan::FOLLOWING);
+  plan = *PlanWithRequest(plan, RequestOf(FollowRequest::PROMOTE, 7));
+  const FollowRequest next = RequestOf(FollowRequest::PROMOTE, 8);
+  EXPECT_EQ(PlanWithRequest(plan, next)->request().id(), 8U);
+  EXPECT_FALSE(PlanWithRequest(Freezing(Holding()), next).ok());
+}
+
 TEST(SwitchRulesTest, ADemotionEndsOnlyByItsOwnFence) {
   const FollowPlan demoted = *PlanWithRequest({}, RequestOf(FollowRequest::DEMOTE, 5));
   const auto phase_after = [&](FollowRequest::Action action, std::uint64_t id) {

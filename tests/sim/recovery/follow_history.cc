@@ -37,6 +37,7 @@ class FollowHistory {
 
   void Play() {
     SetUp();
+    KeepAsking();
     for (int round = 0; round < 8; ++round) {
       if (random_.Chance(0.7)) Switch();
       Disturb();
@@ -103,7 +104,21 @@ class FollowHistory {
     request.set_id(random_.Next());
     request.set_keeps_source(keeps_source_);
     request.set_ignores_clients(random_.Chance(0.9));
-    Machine* const machine = Any();
+    request_id_ = request.id();
+    Send(Any(), request);
+  }
+
+  // As `stele follow` does, the caller of the latest request keeps asking for its outcome.
+  void KeepAsking() {
+    site_.queue().After(50 * kMillisecond, [this] { KeepAsking(); });
+    Machine* const leader = Leader();
+    if (leader == nullptr || !Plan().awaits_caller()) return;
+    FollowRequest request;
+    request.set_id(request_id_);
+    Send(leader, request);
+  }
+
+  static void Send(Machine* machine, const FollowRequest& request) {
     if (!machine->is_ready()) return;
     machine->daemon()->Post([daemon = machine->daemon(), request] {
       server::Replica& replica = daemon->member().replica();
@@ -398,6 +413,7 @@ class FollowHistory {
   Tally& tally_;
   SimEtcd etcd_;
   FollowClients clients_;
+  std::uint64_t request_id_ = 0;
   const bool keeps_source_ = random_.Chance(0.6);
 };
 
