@@ -43,6 +43,9 @@ struct CallOptions {
   absl::Duration timeout = absl::ZeroDuration();  // zero: the client's
 };
 
+// `stele` restores both. Stele's own format is smaller and costs the member less.
+enum class SnapshotFormat : uint8_t { kStele, kEtcd };
+
 class Client {
  public:
   // Makes a client; does not wait for a connection. InvalidArgument when an endpoint is unusable.
@@ -148,8 +151,8 @@ class Client {
   // A backup of the member behind the endpoint that answers, in pieces; `take` gets each, and its
   // failure ends the stream with it. Takes as long as it takes: only a connection that is silent
   // ends it otherwise. What was taken is worth something only if the answer is OK.
-  absl::Status Snapshot(
-      absl::FunctionRef<absl::Status(const etcdserverpb::SnapshotResponse&)> take);
+  absl::Status Snapshot(absl::FunctionRef<absl::Status(const etcdserverpb::SnapshotResponse&)> take,
+                        SnapshotFormat format = SnapshotFormat::kStele);
 
   // Users, roles and permissions. Without a password a user can only come with a certificate.
   absl::StatusOr<etcdserverpb::AuthEnableResponse> AuthEnable(CallOptions options = {});

@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "src/base/snapshot_format.h"
 #include "src/server/api/maintenance.h"
 #include "src/server/rpc/headers.h"
 #include "src/storage/transfer_pace.h"
@@ -212,6 +213,7 @@ void AddSnapshotMethod(const SnapshotLimits& limits, const ClientPorts& ports, M
           const CallPtr& call, std::unique_ptr<pb::SnapshotRequest>) {
         places->Ask(call, [limits, ports, call](Places::Place place) {
           ports.make_backup(
+              call->Metadata(kSnapshotFormatMetadata) == kOwnSnapshotFormat,
               [limits, ports, call, place = std::move(place)](
                   absl::StatusOr<std::unique_ptr<storage::SnapshotContent>> source) mutable {
                 if (!source.ok()) return call->Finish(source.status());

@@ -103,7 +103,7 @@ struct Options {
   std::string auth_token;                // "simple", or "jwt,..." (auth/jwt.h)
   std::uint64_t auth_token_ttl_s = 0;
   std::uint64_t bcrypt_cost = 0;
-  std::string snapshot_format;  // "stele" or "etcd"
+  std::string snapshot_format;  // "auto", "stele" or "etcd"
   std::string feature_gates;
   bool lease_checkpoint = false;
   bool lease_checkpoint_persist = false;

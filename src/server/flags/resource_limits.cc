@@ -77,7 +77,7 @@ ResourceLimits PlanResourceLimits(const Options& options, std::uint64_t memory_b
   limits.unread_watch_bytes = std::max(kOneMiB, share / 32);
   limits.waiting_logins = std::max<std::size_t>(4096, share / (8 * kOneKiB));
   // A snapshot in etcd's format opens a store of its own.
-  const std::size_t snapshots = options.snapshot_format == "etcd"
+  const std::size_t snapshots = options.snapshot_format != "stele"
                                     ? std::min(share / (16 * kOneMiB), open_files / 1024)
                                     : std::min(share / (2 * kOneMiB), open_files / 64);
   limits.snapshots = static_cast<int>(options.Given("stele-max-snapshots")

@@ -37,10 +37,10 @@ FlagGroup StorageFlags() {
                 "member's memory."),
           Works("backup-bandwidth", FlagKind::kUint, "268435456", &Options::backup_bandwidth,
                 "Bytes per second at which a backup is sent to a client. 0: no limit."),
-          Works("snapshot-format", FlagKind::kText, "stele", &Options::snapshot_format,
-                "The format that `snapshot save` gets: stele, or etcd, which etcd's own etcdutl "
-                "also reads.")
-              .Choices("stele|etcd"),
+          Works("snapshot-format", FlagKind::kText, "auto", &Options::snapshot_format,
+                "The format of snapshots. With auto, `stele` and a follower get Stele's own, and "
+                "all other clients get etcd's.")
+              .Choices("auto|stele|etcd"),
           Works("scrub-interval", FlagKind::kUint, "86400", &Options::scrub_interval_s,
                 "Seconds between scrubs, which verify the checksums of all files. 0: never."),
           Ignored("backend-batch-interval", FlagKind::kDuration, "0s", kRocks),

@@ -7,6 +7,7 @@
 #include "fmt/format.h"
 #include "proto/rpc.pb.h"
 #include "src/base/prefix.h"
+#include "src/base/snapshot_format.h"
 #include "src/server/rpc/errors.h"
 #include "src/storage/auth/auth_errors.h"
 
@@ -173,6 +174,7 @@ void SourceLink::Open(const SourceCall& call, bool is_last, Listener listener) {
   // A member without a leader then refuses at once.
   GrpcClientConnection::Metadata metadata = {
       {"hasleader", "true"},
+      {kSnapshotFormatMetadata, kOwnSnapshotFormat},
       {"client-api-version", CallerLabel(options_.own_cluster_id, IsAboutData(call.path))}};
   if (!token_.empty() && call.path != kLoginPath) metadata.emplace_back("token", token_);
   OpenCall& open = *calls_.emplace_front(std::make_unique<OpenCall>(this, std::move(listener)));

@@ -104,7 +104,7 @@ ClientPorts ClientServices::MakePorts(const Dependencies& deps) const {
   if (AuditLog* const audit_log = deps.security->audit_log(); audit_log != nullptr) {
     ports.audit = [audit_log](std::string line) { audit_log->Note(std::move(line)); };
   }
-  ports.make_backup = [maintenance](BackupDone done) { maintenance->MakeBackup(std::move(done)); };
+  ports.make_backup = std::bind_front(&Maintenance::MakeBackup, maintenance);
   ports.with_files = [threads](auto task) { threads->files().Post(std::move(task)); };
   ports.after = [threads](absl::Duration delay, auto task) {
     threads->peer_loop().RunAfter(delay, std::move(task));

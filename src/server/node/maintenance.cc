@@ -191,19 +191,21 @@ void Maintenance::HandOverIfShort() {
 
 // A copy is made of what this member has, leader or not: a backup must be possible without a
 // quorum.
-void Maintenance::MakeBackup(BackupDone done) {
+void Maintenance::MakeBackup(bool asks_for_own_format, BackupDone done) {
+  const std::string& format = options_.snapshot_format;
+  const bool is_etcds = format == "etcd" || (format == "auto" && !asks_for_own_format);
   const std::string dir = fmt::format("{}/backup-{}", storage_.data_dir().store(), ++backups_);
   auto shared = std::make_shared<BackupDone>(std::move(done));
   const absl::Duration began = clock_.Now();
   replica_.apply_loop().MakeSnapshot(
-      dir, [this, dir, shared, began](absl::StatusOr<ApplyLoop::StoreCopy> copy) {
-        threads_.files().Post([this, dir, shared, began, copy = std::move(copy)] {
+      dir, [this, dir, shared, began, is_etcds](absl::StatusOr<ApplyLoop::StoreCopy> copy) {
+        threads_.files().Post([this, dir, shared, began, is_etcds, copy = std::move(copy)] {
           api_meters_.backup_seconds.ObserveFromAny(absl::ToDoubleSeconds(clock_.Now() - began));
           if (!copy.ok() || !storage::HasReadableKeys(copy->view->follow())) {
             storage_.file_system()->RemoveTree(dir).IgnoreError();
             return (*shared)(copy.ok() ? storage::IncompleteCopyError() : copy.status());
           }
-          if (options_.snapshot_format == "etcd") {
+          if (is_etcds) {
             return (*shared)(storage::OpenEtcdSnapshotSource(storage_.file_system(), dir));
           }
           stelepb::BackupHeader header;

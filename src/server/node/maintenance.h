@@ -53,7 +53,7 @@ class Maintenance {
   void OnCompacted();
   void ReclaimIfDue();
   absl::Status Defragment();
-  void MakeBackup(BackupDone done);
+  void MakeBackup(bool asks_for_own_format, BackupDone done);
 
   Scrub& scrub() const { return *scrub_; }
   StateWatch& state_watch() const { return *state_watch_; }

@@ -209,7 +209,7 @@ struct ClientPorts {
   std::function<void(absl::AnyInvocable<void()>)> in_turn;
   // Gives disk space that holds garbage back. Blocks for as long as that takes; nobody else waits.
   std::function<absl::Status()> defragment;
-  std::function<void(BackupDone)> make_backup;
+  std::function<void(bool asks_for_own_format, BackupDone)> make_backup;
   // Runs what waits for the files of backups; one after another.
   std::function<void(absl::AnyInvocable<void()>)> with_files;
   // Runs a task not before the delay has passed.

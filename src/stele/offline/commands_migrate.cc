@@ -66,10 +66,6 @@ absl::Status CheckMove(const MigrateFlags& flags, bool is_json,
                    {"can_move", can_move},
                    {"has_checked_flags", etcd.has_value() || !more_flags.empty()}});
   if (!can_move) return Failure(kExitError, "the check has failed");
-  std::fputs(
-      "Give Stele --snapshot-format=etcd, or ETCD_SNAPSHOT_FORMAT=etcd, so that backup jobs "
-      "that run etcd's own etcdutl keep working.\n",
-      stderr);
   return absl::OkStatus();
 }
 

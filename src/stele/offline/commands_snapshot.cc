@@ -38,7 +38,10 @@ absl::Status SaveFromServer(Session& session, const std::string& path, std::stri
   }
   auto client = session.client();
   if (!client.ok()) return client.status();
-  const absl::Status saved = DownloadSnapshot(**client, path, version);
+  const auto format = &session.behavior() == &server::kUnderEtcdName
+                          ? client::SnapshotFormat::kEtcd
+                          : client::SnapshotFormat::kStele;
+  const absl::Status saved = DownloadSnapshot(**client, format, path, version);
   return absl::IsUnavailable(saved) ? CallFailure(session, saved) : saved;
 }
 

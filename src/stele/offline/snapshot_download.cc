@@ -69,15 +69,16 @@ class Download {
 };
 
 // What the attempt came to. kAborted: it broke off, with the reason; another one may succeed.
-absl::Status Attempt(client::Client& client, storage::FileSystem* fs, const std::string& part,
-                     std::string* version) {
+absl::Status Attempt(client::Client& client, client::SnapshotFormat format, storage::FileSystem* fs,
+                     const std::string& part, std::string* version) {
   auto file = storage::SyncedFile::Create(fs, part);
   if (!file.ok()) return file.status();
   Download download(*std::move(file));
-  absl::Status streamed = client.Snapshot([&](const auto& piece) {
+  const auto take = [&](const auto& piece) {
     *version = piece.version();
     return download.Take(piece);
-  });
+  };
+  absl::Status streamed = client.Snapshot(take, format);
   if (streamed.ok() && download.IsComplete()) return download.Finish();
   const std::string reason = streamed.ok() ? "it ended early" : std::string(streamed.message());
   const bool broke_off = streamed.ok() || client::MayReopenStream(streamed);
@@ -86,11 +87,12 @@ absl::Status Attempt(client::Client& client, storage::FileSystem* fs, const std:
                                          FormatByteSize(download.received()), ": ", reason));
 }
 
-absl::Status AttemptWithRetries(client::Client& client, storage::FileSystem* fs,
-                                const std::string& part, std::string* version) {
+absl::Status AttemptWithRetries(client::Client& client, client::SnapshotFormat format,
+                                storage::FileSystem* fs, const std::string& part,
+                                std::string* version) {
   absl::Status status;
   for (int attempt = 1; attempt <= kAttemptsMax; ++attempt) {
-    status = Attempt(client, fs, part, version);
+    status = Attempt(client, format, fs, part, version);
     // A server that was there is likely to come back.
     const bool may_help = absl::IsAborted(status) || (attempt > 1 && absl::IsUnavailable(status));
     if (!may_help) break;
@@ -103,10 +105,10 @@ absl::Status AttemptWithRetries(client::Client& client, storage::FileSystem* fs,
 
 }  // namespace
 
-absl::Status DownloadSnapshot(client::Client& client, const std::string& path,
-                              std::string* version) {
+absl::Status DownloadSnapshot(client::Client& client, client::SnapshotFormat format,
+                              const std::string& path, std::string* version) {
   return WriteSnapshotFile(path, [&](storage::FileSystem* fs, const std::string& part) {
-    return AttemptWithRetries(client, fs, part, version);
+    return AttemptWithRetries(client, format, fs, part, version);
   });
 }
 

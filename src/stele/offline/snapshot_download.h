@@ -14,7 +14,7 @@ namespace stele::cli {
 // over, several times: what a server sends then is a newer state. After a failure the part is gone.
 // A second download to the same path at the same time is refused. `version` gets the storage
 // version that the server has named, if any.
-absl::Status DownloadSnapshot(client::Client& client, const std::string& path,
-                              std::string* version);
+absl::Status DownloadSnapshot(client::Client& client, client::SnapshotFormat format,
+                              const std::string& path, std::string* version);
 
 }  // namespace stele::cli

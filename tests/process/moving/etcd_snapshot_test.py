@@ -1,4 +1,4 @@
-"""A member with --snapshot-format=etcd, whose snapshots both etcd and Stele restore."""
+"""The snapshots that etcdctl saves of a member, which both etcd and Stele restore."""
 
 import gzip
 import json
@@ -27,7 +27,7 @@ class SnapshotCase(MovingTest):
                           *words).stdout
 
     def source(self):
-        (member,) = self.prepare(1, ["--snapshot-format=etcd"])
+        (member,) = self.prepare(1)
         enable_auth([member.start_stele()])
         write_history(member, b"a/")
         (self.root / "c.yaml").write_text("".join(f"k{number}: v\n" for number in range(70)))
@@ -42,7 +42,7 @@ class SnapshotCase(MovingTest):
 
     def restore_in_stele(self, snapshot):
         (member,) = self.prepare(1)
-        self.stele("snapshot", "restore", snapshot, f"--name={member.name}",
+        self.stele("snapshot", "restore", snapshot, "--bump-revision=0", f"--name={member.name}",
                    f"--data-dir={member.data_dir}", f"--initial-cluster={member.initial_cluster}",
                    f"--initial-advertise-peer-urls={member.peer_url}")
         member.credentials = ("root", "root's password")
@@ -80,6 +80,13 @@ class SmallTest(SnapshotCase):
         back = self.restore_in_stele(self.save(etcd, "later"))
         self.assertEqual(back.keys(), etcd.keys())
         self.assertNotIn("a/", self.ask(back, "quota", "list"))
+
+    def test_stele_asks_for_its_own_format_unless_the_member_is_told_otherwise(self):
+        for flags, is_own in ([], True), (["--snapshot-format=etcd"], False):
+            (member,) = self.prepare(1, flags)
+            self.stele("--endpoints", member.start_stele().address, "snapshot", "save",
+                       self.root / "saved")
+            self.assertEqual((self.root / "saved").read_bytes().startswith(b"stele"), is_own)
 
     def test_the_file_of_release_0_5_0(self):
         if os.environ.get("STELE_REWRITE") == "1" and not GOLDEN.exists():

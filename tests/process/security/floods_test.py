@@ -214,9 +214,9 @@ class FloodsTest(BudgetCase):
         link.sendall(PREFACE + settings(0) + b"".join(
             call(stream, "/etcdserverpb.Maintenance/Snapshot", b"")
             for stream in range(1, 2000, 2)))
-        member.wait_until("queued the backups", lambda: hits(member, "snapshots") == 984)
+        member.wait_until("queued the backups", lambda: hits(member, "snapshots") == 998)
         self.expect_service(member)
-        self.assertLessEqual(len(list(member.data_dir.rglob("backup-*"))), 16)
+        self.assertLessEqual(len(list(member.data_dir.rglob("backup-*"))), 2)
         link.close()
         self.assertEqual(self.stele(f"--endpoints={member.address}", "snapshot", "save",
                                     self.root / "backup").returncode, 0)

@@ -97,7 +97,7 @@ class SlowClientsTest(BudgetCase):
         self.assertGreaterEqual(member.metric("stele_client_connections"), 790)
 
     def test_a_third_backup_waits_for_its_turn(self):
-        member = self.small_member("--snapshot-format=etcd")
+        member = self.small_member()
         self.fill(member, 30)
         backups = [self.client(member).stream("Maintenance", "Snapshot") for _ in range(2)]
         for backup in backups:
@@ -108,7 +108,7 @@ class SlowClientsTest(BudgetCase):
             self.assertGreater(sum(len(each.blob) for each in backup), 29_000_000)
 
     def test_a_waiting_backup_gets_the_place_of_one_that_is_never_read(self):
-        member = self.small_member("--snapshot-format=etcd")
+        member = self.small_member()
         self.fill(member, 30)
         for _ in range(2):
             self.post(member.address, "maintenance/snapshot", {}).recv(1)
@@ -118,7 +118,7 @@ class SlowClientsTest(BudgetCase):
         self.assertEqual(hits(member, "snapshots"), 1)
 
     def test_a_backup_beside_four_that_are_not_read(self):
-        member = self.small_member()
+        member = self.small_member("--snapshot-format=stele")
         self.fill(member, 30)
         backups = [self.client(member).stream("Maintenance", "Snapshot") for _ in range(5)]
         for backup in backups:

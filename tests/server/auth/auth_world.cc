@@ -25,7 +25,9 @@ AuthWorld::AuthWorld(AuthGate::Options options, const TokenSigner* signer)
   ports.in_turn = [](absl::AnyInvocable<void()> task) { task(); };
   ports.defragment = [] { return absl::OkStatus(); };
   ports.now = [] { return absl::ZeroDuration(); };
-  ports.make_backup = [](BackupDone done) { done(absl::UnavailableError("no backups here")); };
+  ports.make_backup = [](bool /*asks_for_own_format*/, BackupDone done) {
+    done(absl::UnavailableError("no backups here"));
+  };
   Method watch;
   watch.path = "/etcdserverpb.Watch/Watch";
   watch.kind = MethodKind::kBidiStream;

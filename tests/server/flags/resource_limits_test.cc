@@ -14,7 +14,7 @@ TEST(ResourceLimitsTest, GrowWithTheMemory) {
   EXPECT_EQ(small.memory_bytes, 32 * kMebibyte);
   EXPECT_EQ(small.connections + small.reserved_connections, 13'107U);
   EXPECT_EQ(small.connections_cause, "the memory of 256 MiB");
-  EXPECT_EQ(small.snapshots, 16);
+  EXPECT_EQ(small.snapshots, 2);
 
   const ResourceLimits large = PlanResourceLimits({}, 8192 * kMebibyte, 1'000'000);
   EXPECT_EQ(large.memory_bytes, 3008 * kMebibyte);
@@ -30,10 +30,11 @@ TEST(ResourceLimitsTest, GrowWithTheMemory) {
 TEST(ResourceLimitsTest, TlsAndEtcdsSnapshotsCostMore) {
   Options options;
   options.listen_client_urls = {"https://127.0.0.1:2379"};
-  options.snapshot_format = "etcd";
   const ResourceLimits limits = PlanResourceLimits(options, 256 * kMebibyte, 1'000'000);
   EXPECT_LT(limits.connections, 5100U);
   EXPECT_EQ(limits.snapshots, 2);
+  options.snapshot_format = "stele";
+  EXPECT_EQ(PlanResourceLimits(options, 256 * kMebibyte, 1'000'000).snapshots, 16);
 }
 
 TEST(ResourceLimitsTest, ClientsGetMostOfFewFiles) {

@@ -195,7 +195,8 @@ std::optional<MemberRecords> Site::ChangeMembers(Machine* at, const stelepb::Com
 void Site::SaveBackup(Machine* at) {
   const auto is_over = std::make_shared<bool>(false);
   at->daemon()->Post([this, daemon = at->daemon(), is_over] {
-    daemon->member().maintenance().MakeBackup([this, is_over](auto source) {
+    daemon->member().maintenance().MakeBackup(/*asks_for_own_format=*/true, [this,
+                                                                             is_over](auto source) {
       *is_over = true;
       if (!source.ok()) return;
       const absl::StatusOr<std::string> content = (*source)->Read((*source)->content_bytes() + 1);
