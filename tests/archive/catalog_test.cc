@@ -65,19 +65,31 @@ TEST(CatalogTest, APointOutsideNamesItsNeighbours) {
   EXPECT_EQ(StartsText(catalog, {Kind::kRevision, 45}), "40 ");
 }
 
-TEST(Losses, AreTheRetainedRevisionsOutsideAllIntervals) {
-  const auto lost = [](const std::vector<Interval>& restorable, std::int64_t since_ms) {
+TEST(CatalogTest, TheLatestStateIsTheLastThatWasPromised) {
+  Catalog catalog = CatalogOf({10}, {{11, 20}});
+  catalog.Add(NameOf(Promise{At(20), 12}));
+  EXPECT_EQ(StartsText(catalog, {}), "10 ");
+  catalog.Add(NameOf(Promise{At(30), 10}));
+  EXPECT_EQ(catalog.Promised(), (Promise{At(30), 12}));
+  EXPECT_THAT(StartsText(catalog, {}), HasSubstr("good point is revision 20 "));
+}
+
+TEST(Losses, AreWhatNoOtherRangeOfTheSameArchiveCovers) {
+  const auto lost = [](const std::vector<std::pair<int, int>>& ranges) {
+    std::vector<Loss> others = {MakeLoss("b", 1, 99)};
+    for (const auto& [first, last] : ranges) others.push_back(MakeLoss("a", first, last));
     std::string text;
-    for (const auto& loss : FindLosses({At(2), At(20)}, restorable, since_ms)) {
+    for (const Loss& loss : Without({MakeLoss("a", 2, 20)}, others)) {
       text +=
           std::to_string(loss.first_revision()) + "-" + std::to_string(loss.last_revision()) + " ";
     }
     return text;
   };
-  EXPECT_EQ(lost({{At(2), At(9)}, {At(10), At(25)}, {At(30), At(31)}}, 0), "");
-  EXPECT_EQ(lost({}, 0), "2-20 ");
-  EXPECT_EQ(lost({{At(4), At(6)}, {At(10), At(15)}}, 0), "2-3 7-9 16-20 ");
-  EXPECT_EQ(lost({{At(4), At(6)}, {At(10), At(15)}}, At(10).time_ms), "16-20 ");
+  EXPECT_EQ(lost({{2, 9}, {10, 25}, {30, 31}}), "");
+  EXPECT_EQ(lost({}), "2-20 ");
+  EXPECT_EQ(lost({{4, 6}, {10, 15}}), "2-3 7-9 16-20 ");
+  EXPECT_EQ(lost({{10, 15}, {1, 12}, {20, 20}}), "16-19 ");
+  EXPECT_EQ(lost({{9, 5}}), "2-20 ") << "an empty range";
 }
 
 }  // namespace

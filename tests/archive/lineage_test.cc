@@ -20,7 +20,7 @@ struct Child {
 };
 
 // The archives are a, b, c and so on. Returns the first letter of each one's standing.
-std::string StandingsOf(std::vector<Child> children) {
+std::string StandingsOf(std::vector<Child> children, const std::vector<std::string>& marks = {}) {
   children.insert(children.begin(), {0, Origin::FIRST});
   Lineage lineage;
   char digit = 'a';
@@ -36,6 +36,7 @@ std::string StandingsOf(std::vector<Child> children) {
     lineage.Add(NameOf(Objection::kDisputed, origin.id(), IdOf(child.disputed_by)));
     EXPECT_EQ(lineage.origins[origin.id()].SerializeAsString(), origin.SerializeAsString());
   }
+  for (const std::string& name : marks) lineage.Add(name);
   std::string letters;
   for (const auto& [id, standing] : lineage.Standings()) letters += Describe(standing)[0];
   return letters;
@@ -51,6 +52,20 @@ TEST(LineageTest, ProductionIsTheLastSuccessorThatNobodyObjectsTo) {
   EXPECT_EQ(StandingsOf({{'a', Origin::DIVERGED}}), "dd");
   EXPECT_EQ(StandingsOf({{'a', Origin::RESTORED, 0, 'a'}, {'b', Origin::RENEWED}}), "dsd");
   EXPECT_EQ(StandingsOf({{'a', Origin::RESTORED}, {'a', Origin::MOVED}}), "sdd");
+}
+
+TEST(LineageTest, AnArchiveThatWasLeftOrHadTwoWritersIsNotProductions) {
+  const std::string left = DepartureName(IdOf('a'));
+  const std::string split = SplitName(IdOf('a'), 7);
+  EXPECT_EQ(StandingsOf({}, {left}), "s");
+  EXPECT_EQ(StandingsOf({}, {split}), "d");
+  EXPECT_EQ(StandingsOf({}, {SplitName(IdOf('b'), 7)}), "p");
+  EXPECT_EQ(StandingsOf({{'a', Origin::TAKEN_OVER}}, {left, split}), "sp");
+  EXPECT_EQ(StandingsOf({{'a', Origin::DIVERGED}}, {left}), "dd");
+
+  Lineage lineage;
+  for (const std::uint64_t index : {100U, 9U, 20U}) lineage.Add(SplitName(IdOf('a'), index));
+  EXPECT_EQ(lineage.SplitIndex(IdOf('a')), 9U);
 }
 
 // -1 if the time is refused.

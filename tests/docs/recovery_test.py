@@ -21,13 +21,13 @@ CHECKS = ("stele status", "stele endpoint health")  # a reader repeats them whil
 def printed_commands(title, labels):
     """The step, prompt and text of the commands that have no bold label or one of these."""
     text = PAGE.split(f"## Runbook: {title}\n")[1].split("\n## ")[0].replace("\\\n", "")
-    step, label = None, None
+    step, label, labels = None, None, (None, "Every cluster", *labels)
     for line in text.splitlines():
         if found := re.match(r"(\d)\. ", line):
             step, label = int(found[1]), None
         elif found := re.match(r" +\*\*(.*?):\*\*", line):
             label = found[1]
-        elif (found := re.match(r" +(all|host\d)\$ (.*)", line)) and label in (None, *labels):
+        elif (found := re.match(r" +(all|host\d)\$ (.*)", line)) and label in labels:
             yield step, found[1], found[2]
 
 
@@ -62,7 +62,8 @@ class Runbooks:
     def enable_backup(self):
         for host in self.hosts:
             host.run("echo test | sha256sum | cut -c-64 >/etc/stele/backup.key")
-        self.first.run("stele backup enable file:///mnt/backup --key-file /etc/stele/backup.key")
+        self.first.run("stele backup enable file:///mnt/backup --key-file /etc/stele/backup.key "
+                       "--same-disk")
 
     def expect_data_on(self, *numbers):
         for number in numbers:
@@ -108,6 +109,13 @@ class Runbooks:
         said = self.follow("a lost quorum", "With a continuous backup", steps=(2,))
         self.assertGreater(int(re.search(r"Restored revision .*index:(\d+)", said)[1]),
                            int(self.first.run(last_index)))
+
+    def test_the_backup_goes_on_after_a_lost_quorum(self):
+        self.enable_backup()
+        self.follow("a lost quorum", steps=(2, 3))
+        self.follow("a lost member", steps=(2,))
+        self.follow("a lost quorum", "With a continuous backup", steps=(5,))
+        self.first.run("stele backup status")
 
     def test_a_snapshot(self):
         self.first.run("STELE_ENDPOINTS=10.0.0.1:2379 stele snapshot save backup.snapshot",

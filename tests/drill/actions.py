@@ -226,6 +226,7 @@ def force_a_survivor_and_start_the_others(drill, site):
         member.wipe()
     survivor.stop()
     survivor.start().ready()
+    site.admin("backup", "enable", site.url, "--take-over", members=[survivor])
     site.members = [survivor]
     for member in lost:
         site.members.append(site.join(member))
@@ -386,6 +387,7 @@ def lose_everything(drill, site, report, point="latest"):
         member.wipe()
     drill.load.stop()
     site.bootstrap(site.restore(f"--archive-id={report['archive_id']}", f"--to={point}"))
+    site.admin("backup", "enable", site.url, "--take-over")
     drill.load.acknowledged = {key: at for key, at in drill.load.acknowledged.items()
                                if at <= report["newest_revision"]}
 

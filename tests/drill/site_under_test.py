@@ -44,7 +44,8 @@ class Site(contextlib.ExitStack):
         self.issue_certificates()
         self.admin("quota", "set", "--prefix=/drill/small/", "--bytes=10")
         self.admin("quota", "set", "--for-user=app", "--writes=1000/s", "--leases=1000")
-        self.admin("backup", "enable", self.url, f"--key-file={self.key}", "--interval=2s")
+        self.admin("backup", "enable", self.url, f"--key-file={self.key}", "--interval=2s",
+                   "--same-disk")
 
     def bootstrap(self, first):
         self.members = [first]

@@ -27,6 +27,9 @@ class UniformStorage final : public ObjectStorage {
     content_ = Unseal(name, std::string(bytes), std::nullopt).value();
     return absl::OkStatus();
   }
+  absl::Status PutIfAbsent(const std::string& /*name*/, std::string_view /*bytes*/) override {
+    return absl::OkStatus();
+  }
   absl::StatusOr<std::string> Get(const std::string& name) override {
     return Seal(name, {content_}, /*compresses=*/false, std::nullopt);
   }

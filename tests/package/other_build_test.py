@@ -63,8 +63,8 @@ class OtherBuildTest(MembersTest):
                               "save", backup)
             self.assertEqual(done.returncode, 0, done.stderr)
             [restored] = self.prepare(1)
-            done = self.stele("snapshot", "restore", backup, f"--name={restored.name}",
-                              f"--data-dir={restored.data_dir}",
+            done = self.stele("snapshot", "restore", backup, "--bump-revision=0",
+                              f"--name={restored.name}", f"--data-dir={restored.data_dir}",
                               f"--initial-cluster={restored.initial_cluster}",
                               f"--initial-advertise-peer-urls={restored.peer_url}")
             self.assertEqual(done.returncode, 0, done.stderr)

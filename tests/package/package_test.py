@@ -171,7 +171,7 @@ def check_stop_erases_nothing(root):
         url, restored = f"file://{parent}/archive", f"/tmp/restored-{number}"
         root.start(UNIT)
         root.run("stele", "put", "kept", parent)
-        root.run("stele", "backup", "enable", url)
+        root.run("stele", "backup", "enable", url, "--unencrypted", "--same-disk")
         root.run("stele", "backup", "now")
         root.stop(UNIT)
         root.run("stele", "snapshot", "restore", url, "--drill", f"--data-dir={restored}")

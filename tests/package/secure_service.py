@@ -70,8 +70,8 @@ def check_secure_cluster(root):
     await_healthy(root)
 
     shell(root, f"echo {'k' * 32} | install -m 600 -o stele /dev/stdin {STATE}/backup.key")
-    as_root(root, f"stele backup enable {ARCHIVE}; stele put greeting hello; stele defrag; "
-                  "stele backup now")
+    as_root(root, f"stele backup enable {ARCHIVE} --same-disk; stele put greeting hello; "
+                  "stele defrag; stele backup now")
     shell(root, f"systemctl stop m1 m2 m3; rm -r {STATE}/m?*; runuser -u stele -- "
                 f"stele snapshot restore {ARCHIVE} --to latest --data-dir {STATE}/m1")
     form_cluster(root)

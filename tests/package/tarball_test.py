@@ -147,7 +147,8 @@ class TarballTest(unittest.TestCase):
                    "--s3-ca-file=/s3.crt"]
         with self.cluster():
             check_round_trip(*self.client(*MEMBERS), env=ENVIRONMENT)
-            run(*self.client(*MEMBERS), "backup", "enable", *archive, env=ENVIRONMENT)
+            run(*self.client(*MEMBERS), "backup", "enable", *archive, "--unencrypted",
+                env=ENVIRONMENT)
         run(*self.enter, "etcdctl", "snapshot", "restore", *archive, "--data-dir=/data/restored",
             env=ENVIRONMENT)
         (self.root / "etc/hosts").write_text("127.0.0.1 localhost\n")

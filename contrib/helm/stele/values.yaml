@@ -64,8 +64,12 @@ backup:
   credentialsFilename: ""
   caFilename: ""
   keyFilename: ""
+  # A new URL needs these to go without a key, or to be on the disk of a member's volume.
+  unencrypted: false
+  sameDisk: false
 
-# For a new release with replicaCount 1. It reaches an archive with the values under `backup`.
+# For a new release with replicaCount 1. It reaches an archive with the values under `backup`, and
+# becomes production at backup.url. Leave that empty for a rehearsal.
 restore:
   # The URL of an archive, or the path of a snapshot on one of extraVolumes.
   from: ""

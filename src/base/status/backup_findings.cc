@@ -3,7 +3,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "src/base/backup_url.h"
 #include "src/base/text/printable.h"
 
 namespace stele::status {
@@ -18,14 +17,9 @@ std::optional<stelepb::BackupReport> BackupOf(const Survey& survey) {
   for (const MemberState& member : survey.members) {
     if (!member.report || !member.report->has_backup()) continue;
     const bool leads = member.report->backup().uploads() && member.report->leader() == member.id;
-    const std::string& url_word = member.report->backup().url_word();
-    if (!found || leads) {
-      found = member.report->backup();
-      found->set_error(WithBackupUrl(found->error(), url_word));
-    }
+    if (!found || leads) found = member.report->backup();
     for (const std::string& problem : member.report->backup().problems()) {
-      problems.push_back(
-          absl::StrCat(NameOf(member), ": ", text::Printable(WithBackupUrl(problem, url_word))));
+      problems.push_back(absl::StrCat(NameOf(member), ": ", text::Printable(problem)));
     }
   }
   if (found) found->mutable_problems()->Assign(problems.begin(), problems.end());

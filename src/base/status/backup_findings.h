@@ -11,8 +11,7 @@
 namespace stele::status {
 
 // The leader's report if it answers, else another member's. It has the problems of all members,
-// each with the member's name, and with the URL in the commands that they suggest. None if backup
-// is off.
+// each with the member's name. None if backup is off.
 std::optional<stelepb::BackupReport> BackupOf(const Survey& survey);
 
 std::string BackupLagText(const stelepb::BackupReport& report);

@@ -9,10 +9,12 @@
 #include "src/server/backup/backup_settings.h"
 #include "src/server/backup/check_method.h"
 #include "src/server/backup/leader_source.h"
-#include "src/storage/archive/restore.h"
+#include "src/server/runtime/awaited.h"
 #include "src/storage/archive/source_time.h"
+#include "src/storage/archive/succession.h"
 #include "src/storage/mvcc/key_codec.h"
 #include "src/storage/state_machine/apply_rules.h"
+#include "src/storage/state_machine/refound.h"
 
 namespace stele::server {
 namespace {
@@ -75,7 +77,7 @@ absl::Status ListGap(const storage::ReadView& live, stelepb::HistoryRequest requ
   absl::Status status = live.ReadChangeLog(request, response);
   if (!status.ok() || !response->next_page().empty()) return status;
   response->set_archive_note(
-      NewestAsked(request) - gap_after >= archive::kRevisionBump
+      NewestAsked(request) - gap_after >= storage::kRevisionBump
           ? absl::StrCat("The cluster was restored to revision ", gap_after, ".")
           : absl::StrCat("The archive has a gap after revision ", gap_after,
                          ", so changes may be missing there."));
@@ -85,29 +87,30 @@ absl::Status ListGap(const storage::ReadView& live, stelepb::HistoryRequest requ
   return status;
 }
 
-// Production's storage is known by the archives in it, whatever path leads there.
-absl::Status CheckDrillStaysAway(const BackupSettings& settings,
-                                 const stelepb::BackupConfig& config,
-                                 const archive::Access& access) {
-  if (settings.restored.forbidden_urls().empty()) return absl::OkStatus();
-  absl::Status refusal = absl::FailedPreconditionError(
-      "this cluster was restored with --drill, and must not write to production's URL");
-  if (std::ranges::contains(settings.restored.forbidden_urls(), config.url())) return refusal;
+// Writes nothing to the URL.
+absl::Status CheckMayUse(const BackupMember& member, const storage::ReadView& view,
+                         stelepb::BackupConfig config, const archive::Access& access) {
+  const BackupSettings settings = BackupSettings::Of(view);
+  const auto& forbidden = settings.restored.forbidden_urls();
+  if (!forbidden.empty() &&
+      (config.takes_over_cluster_id() != 0 || std::ranges::contains(forbidden, config.url()))) {
+    return absl::FailedPreconditionError(
+        "this cluster was restored with --drill, and can only use a new URL of its own");
+  }
   STELE_TRY_ASSIGN(const archive::Location location, archive::OpenLocation(config, access));
-  // The storage is new, or the check that follows reports its failure.
-  if (!archive::ReadMarker(location.storage.get(), /*creates=*/false).ok()) {
-    return absl::OkStatus();
+  if (location.key) config.set_key_id(location.key->id());
+  archive::Lineage lineage;
+  // Otherwise the storage is new, or the check that follows reports its failure.
+  if (archive::ReadMarker(location.storage.get(), /*creates=*/false).ok()) {
+    STELE_TRY_ASSIGN(lineage, archive::Lineage::Read(location));
   }
-  const absl::StatusOr<archive::Lineage> lineage = archive::Lineage::Read(location);
-  if (!lineage.ok()) return absl::FailedPreconditionError(lineage.status().message());
-  for (const auto& [id, origin] : lineage->origins) {
-    if (id == settings.restored.archive_id() ||
-        (origin.family() == settings.progress.origin().family() &&
-         origin.cause() != archive::Origin::COPIED)) {
-      return refusal;
-    }
+  const archive::Applicant applicant = {config, settings.progress, view.history_id(),
+                                        member.facts->cluster_id()};
+  STELE_TRY(applicant.CheckRecord());
+  if (!archive::IsCurrent(settings.progress, config, view.history_id())) {
+    STELE_TRY(applicant.CheckUrl(lineage));
   }
-  return absl::OkStatus();
+  return applicant.CheckTakeOver(location, lineage, member.forced_index);
 }
 
 }  // namespace
@@ -209,14 +212,22 @@ absl::Status ArchiveReader::Range(const storage::ReadView& live,
 
 absl::StatusOr<stelepb::CheckBackupResponse> ArchiveReader::Check(
     const stelepb::CheckBackupRequest& request) {
-  const Reader::View view = member_.reader->Serializable();
+  // The request refers to the record that the client has read.
+  const Awaited<absl::StatusOr<Reader::View>> read(member_.host);
+  member_.reader->Linearizable(
+      [read](absl::StatusOr<Reader::View> got) { read.Set(std::move(got)); });
+  const Reader::View view = read.WaitFor(kCheckTime / 4)
+                                .value_or(absl::DeadlineExceededError(""))
+                                .value_or(member_.reader->Serializable());
   stelepb::BackupConfig config;
   const auto is_cancelled = [this, until = member_.host->Now() + kCheckTime] {
     return is_stopping_ || member_.host->Now() > until;
   };
   if (config.ParseFromString(request.config())) {
-    STELE_TRY(CheckDrillStaysAway(BackupSettings::Of(*view), config,
-                                  {.attempts = 2, .is_cancelled = is_cancelled}));
+    const absl::Status allowed =
+        CheckMayUse(member_, *view, config, {.attempts = 2, .is_cancelled = is_cancelled});
+    // Unavailable would make the client try another member.
+    if (!allowed.ok()) return absl::FailedPreconditionError(allowed.message());
   }
   absl::StatusOr<stelepb::CheckBackupResponse> response =
       CheckBackup(request, member_.data_dir, is_cancelled);

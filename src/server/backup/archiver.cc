@@ -8,13 +8,11 @@
 #include "absl/strings/str_cat.h"
 #include "proto/stele.pb.h"
 #include "spdlog/spdlog.h"
-#include "src/base/backup_url.h"
 #include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/server/backup/leader_source.h"
 #include "src/storage/archive/losses.h"
 #include "src/storage/archive/source_time.h"
-#include "src/storage/archive/succession.h"
 
 namespace stele::server {
 namespace {
@@ -23,28 +21,6 @@ constexpr absl::Duration kPollInterval = absl::Milliseconds(200);
 constexpr absl::Duration kRetryPauseMax = absl::Seconds(5);
 constexpr absl::Duration kLastUploadTime = absl::Seconds(2);
 
-// Tells a restore from the former URL that its settings are obsolete. That storage may be gone, so
-// there is one short attempt. Returns whether it succeeded.
-bool RecordDeparture(const BackupMember& member, stelepb::BackupConfig former,
-                     const std::string& archive_id) {
-  former.clear_key_file();
-  former.clear_key_id();
-  const auto is_late = [&member, until = member.host->Now() + kRetryPauseMax] {
-    return member.host->Now() > until;
-  };
-  const auto location =
-      member.open_location(former, {.is_cancelled = is_late, .data_dir = member.data_dir});
-  absl::Status status = location.status();
-  if (status.ok()) {
-    status = archive::ReadMarker(location->storage.get(), /*creates=*/false).status();
-  }
-  if (status.ok()) status = location->storage->Put(archive::DepartureName(archive_id), "\n");
-  if (status.ok()) return true;
-  spdlog::warn("backup: cannot record the new URL at the former one: {}",
-               text::Printable(std::string(status.message())));
-  return false;
-}
-
 // Uploads the last writes if the new settings begin another archive. Only the running uploader can,
 // because the key file may have been overwritten. Each step sets the `deadline` of its requests.
 void FinishArchive(const BackupMember& member, archive::Uploader* uploader,
@@ -52,7 +28,7 @@ void FinishArchive(const BackupMember& member, archive::Uploader* uploader,
   constexpr int kStepsMax = 16;
   constexpr absl::Duration kStepTime = absl::Seconds(10);
   const BackupSettings next = BackupSettings::Of(*member.reader->Serializable());
-  if (!next.config || uploader->is_claiming() || next.progress.oldest_revision() == 0 ||
+  if (!next.config || !uploader->is_owner() || next.progress.oldest_revision() == 0 ||
       (next.is_progress_current && next.config->takes_over_from() != next.progress.archive_id())) {
     return;
   }
@@ -75,13 +51,6 @@ void LeaveArchive(const BackupMember& member, archive::Uploader* uploader) {
   if (status.ok()) return;
   spdlog::warn("backup: the archive lacks the last writes until a leader uploads them: {}",
                text::Printable(std::string(status.message())));
-}
-
-// The long wait for an owner that may be resting delays a stop only if there are writes to save.
-absl::Duration ClaimTimeAtStop(const BackupMember& member, const BackupSettings& settings) {
-  const bool has_writes =
-      member.reader->Serializable()->current_revision() > settings.progress.newest_revision();
-  return absl::Milliseconds(archive::Pace::Of(*settings.config).ClaimWaitMs(has_writes));
 }
 
 }  // namespace
@@ -118,8 +87,7 @@ void Archiver::Stop() {
 }
 
 bool Archiver::IsCancelled() const {
-  return give_up_at_ns_ != 0 &&
-         absl::ToInt64Nanoseconds(member_.host->Now()) >= give_up_at_ns_ + claim_time_ns_;
+  return give_up_at_ns_ != 0 && absl::ToInt64Nanoseconds(member_.host->Now()) >= give_up_at_ns_;
 }
 
 void Archiver::Pause(absl::Duration duration) {
@@ -141,28 +109,13 @@ void Archiver::Run() {
   process_.self.set_place(place.id());
   const std::int64_t started_ms = member_.host->UnixMilliseconds();
   process_.cluster_id = member_.facts->cluster_id();
-  process_.is_forced = member_.is_forced;
-  process_.forced_index = member_.forced_index;
-  std::optional<stelepb::BackupConfig> former;
   for (bool is_last = false; !is_last;) {
     is_last = give_up_at_ns_ != 0;
     if (config_version_ != 0 && member_.raft->facts().is_leader) {
       const BackupSettings settings = BackupSettings::Of(*member_.reader->Serializable());
       process_.is_drill = !settings.restored.forbidden_urls().empty();
-      // A copy that gets its own URL must not speak for production's archive.
-      if (former && settings.config && former->url() != settings.config->url() &&
-          former->url() == settings.progress.url() &&
-          settings.progress.writer().run() == process_.self.run() &&
-          RecordDeparture(member_, *former, settings.progress.archive_id())) {
-        process_.departed_from = settings.progress.archive_id();
-      }
-      if (settings.config) {
-        former = settings.config;
-        is_last |= Lead(settings, &place);
-        verifier_.NoteRest(false);
-      }
+      if (settings.config) is_last |= Lead(settings, &place);
     }
-    NoteLeader();
     // An upload since this start shows that a leader has settled whose archive it is.
     if (!place.is_recorded() &&
         BackupSettings::Of(*member_.reader->Serializable()).progress.newest_time_ms() >
@@ -175,25 +128,14 @@ void Archiver::Run() {
       covered_ms_ = 0;
       error_.clear();
       problems_.clear();
+      is_stopped_ = false;
     }
     Pause(kPollInterval);
   }
 }
 
-void Archiver::NoteLeader() {
-  const std::uint64_t leader = member_.raft->facts().leader;
-  if (leader == 0 || leader == process_.self.member_id()) return;
-  const stelepb::ArchiveWriter writer =
-      BackupSettings::Of(*member_.reader->Serializable()).progress.writer();
-  const bool is_owner = writer.member_id() == leader && writer.next_token().empty();
-  process_.followed_run = is_owner ? writer.run() : "";
-}
-
 bool Archiver::Lead(const BackupSettings& settings, StorePlace* place) {
   process_.has_moved = place->has_changed();
-  process_.may_be_copy |= !place->is_recorded() && !process_.has_moved &&
-                          settings.is_progress_current &&
-                          settings.progress.writer().member_id() != process_.self.member_id();
   // The upload without a quorum outlasts a stop and the leadership, and FinishArchive does not.
   std::optional<absl::Duration> leave_by;
   const auto is_cancelled = [&] {
@@ -229,7 +171,7 @@ bool Archiver::Lead(const BackupSettings& settings, StorePlace* place) {
     }
     if (auto result = verifier_.TakeResult()) uploader->Accept(*std::move(result));
     absl::StatusOr<bool> more = uploader->Step(hurries);
-    if (more.ok() && !uploader->is_claiming()) place->Record();
+    if (more.ok() && uploader->is_owner()) place->Record();
     return more;
   };
   const absl::Duration interval = absl::Milliseconds(settings.config->interval_ms());
@@ -242,16 +184,8 @@ bool Archiver::Lead(const BackupSettings& settings, StorePlace* place) {
     if (is_over()) break;
     works = more.ok();
     Note(settings, more.status(), uploader);
-    if (is_stopping && more.ok() && uploader->is_claiming()) {
-      claim_time_ns_ = absl::ToInt64Nanoseconds(ClaimTimeAtStop(member_, settings));
-      member_.host->Sleep(absl::Milliseconds(50));
-      continue;
-    }
     if (is_stopping && !more.ok()) break;
-    if (is_stopping && !*more) {
-      uploader->Release().IgnoreError();  // otherwise the next claim only takes longer
-      return true;
-    }
+    if (is_stopping && !*more) return true;
     if (more.ok()) {
       retry_pause = absl::Milliseconds(50);
       if (!*more) Pause(std::min(kPollInterval, interval / 10));
@@ -273,7 +207,6 @@ bool Archiver::Lead(const BackupSettings& settings, StorePlace* place) {
 // An error stands until the archive has caught up, because a retry begins with steps that succeed.
 void Archiver::Note(const BackupSettings& settings, const absl::Status& status,
                     const std::optional<archive::Uploader>& uploader) {
-  verifier_.NoteRest(uploader && uploader->IsResting());
   const std::int64_t covered_ms = uploader ? uploader->covered_ms() : 0;
   std::vector<std::string> problems = uploader ? uploader->Problems() : std::vector<std::string>();
   const std::lock_guard lock(mutex_);
@@ -283,6 +216,7 @@ void Archiver::Note(const BackupSettings& settings, const absl::Status& status,
     }
   }
   problems_ = std::move(problems);
+  is_stopped_ = uploader && uploader->is_stopped();
   const bool has_advanced = covered_ms != 0 && covered_ms != covered_ms_;
   // The clock may have been set back.
   leads_since_ms_ = std::min(leads_since_ms_, member_.host->UnixMilliseconds());
@@ -293,7 +227,7 @@ void Archiver::Note(const BackupSettings& settings, const absl::Status& status,
   }
   ++failures_;
   const bool is_first = error_.empty();
-  error_ = text::Printable(std::string(status.message()));
+  error_ = std::string(status.message());
   if (is_first || failures_ % 100 == 0) {
     spdlog::warn("backup: {}; retrying", settings.LogText(error_));
   }
@@ -302,13 +236,6 @@ void Archiver::Note(const BackupSettings& settings, const absl::Status& status,
 void Archiver::Report(stelepb::BackupReport* report) const {
   const BackupSettings settings = BackupSettings::Of(*member_.reader->Serializable());
   if (!settings.config) return;
-  FillReport(settings, report);
-  if (SuggestsEnable(report->error()) || std::ranges::any_of(report->problems(), SuggestsEnable)) {
-    report->set_url_word(settings.UrlWord());
-  }
-}
-
-void Archiver::FillReport(const BackupSettings& settings, stelepb::BackupReport* report) const {
   report->set_interval_ms(settings.config->interval_ms());
   if (settings.is_progress_current) {
     report->set_archive_id(settings.progress.archive_id());
@@ -322,14 +249,14 @@ void Archiver::FillReport(const BackupSettings& settings, stelepb::BackupReport*
     report->set_holds_cas(settings.progress.holds_cas());
   }
   if (const std::string problem = verifier_.problem(); !problem.empty()) {
-    report->add_problems(problem);
+    report->add_problems(settings.LogText(problem));
   }
   const std::lock_guard lock(mutex_);
   report->set_failures(failures_);
   if (!leads_) return;
   report->set_uploads(true);
-  report->set_error(error_);
-  for (const std::string& problem : problems_) report->add_problems(problem);
+  report->set_error(is_stopped_ ? "the uploads have stopped" : settings.LogText(error_));
+  for (const std::string& problem : problems_) report->add_problems(settings.LogText(problem));
   if (settings.is_progress_current && !settings.progress.proof().error().empty()) {
     report->add_problems(
         absl::StrCat("the last test of a restore failed: ", settings.progress.proof().error(),
@@ -337,11 +264,11 @@ void Archiver::FillReport(const BackupSettings& settings, stelepb::BackupReport*
   }
   if (const std::string lost = archive::LossProblem(*settings.config, settings.progress.proof());
       settings.is_progress_current && !lost.empty()) {
-    report->add_problems(lost);
+    report->add_problems(settings.LogText(lost));
   }
   const absl::Status current = archive::CheckConfirmed(
       *member_.reader->Serializable(), *member_.source_seen_ms, member_.host->UnixMilliseconds());
-  if (error_.empty() && !current.ok()) {
+  if (report->error().empty() && !current.ok()) {
     report->set_error(absl::StrCat(current.message(), "; see `stele follow status`"));
   }
   // Until its first attempt has ended, a new leader of an idle cluster would report hours.

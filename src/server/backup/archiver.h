@@ -34,8 +34,8 @@ class Archiver {
 
   // Call it before Raft runs, and whenever the settings may have changed.
   void OnSettings();
-  // Uploads the newest entries if that takes no more than two seconds, after a claim that is in
-  // progress. Without a quorum it takes up to two more. REQUIRES: Raft still runs.
+  // Uploads the newest entries if that takes no more than two seconds. Without a quorum it takes up
+  // to two more. REQUIRES: Raft still runs.
   void Stop();
 
   // Leaves `report` empty if backup is off.
@@ -46,8 +46,6 @@ class Archiver {
   // Until the term, the configuration or the member ends. Returns whether it has made the last
   // upload of a member that stops.
   bool Lead(const BackupSettings& settings, StorePlace* place);
-  void NoteLeader();
-  void FillReport(const BackupSettings& settings, stelepb::BackupReport* report) const;
   void RememberKey(const std::string& path);
   void Note(const BackupSettings& settings, const absl::Status& status,
             const std::optional<archive::Uploader>& uploader);
@@ -58,7 +56,6 @@ class Archiver {
   const std::shared_ptr<Wakeup> changed_ = member_.host->MakeWakeup();
   std::atomic<std::uint64_t> config_version_ = 0;  // 0: off
   std::atomic<std::int64_t> give_up_at_ns_ = 0;    // of the monotonic clock; 0 until Stop
-  std::atomic<std::int64_t> claim_time_ns_ = 0;    // which a stop allows in addition
   Verifier verifier_{&member_};
   archive::UploadProcess process_;  // the thread's
 
@@ -68,6 +65,7 @@ class Archiver {
   std::vector<std::string> problems_;
   std::uint64_t held_index_ = 0;
   bool leads_ = false;
+  bool is_stopped_ = false;  // the uploader waits for the operator
   std::int64_t covered_ms_ = 0;
   std::int64_t leads_since_ms_ = 0;
   std::int64_t failures_ = 0;

@@ -34,7 +34,6 @@ struct BackupMember {
   std::uint64_t hold_bytes = 0;
   OpenLocation open_location = archive::OpenLocation;
   const NodeFacts* facts = nullptr;
-  bool is_forced = false;          // by --force-new-cluster
   std::uint64_t forced_index = 0;  // see DataOrigin
   // As archive::PackAuthorities; empty without managed TLS.
   std::function<std::string(const storage::ReadView&)> authorities;

@@ -32,10 +32,8 @@ BackupSettings BackupSettings::Of(const storage::ReadView& view) {
   return settings;
 }
 
-std::string BackupSettings::UrlWord() const { return config ? pki::ShellWord(config->url()) : ""; }
-
 std::string BackupSettings::LogText(const std::string& text) const {
-  return text::Printable(WithBackupUrl(text, UrlWord()));
+  return text::Printable(config ? WithBackupUrl(text, pki::ShellWord(config->url())) : text);
 }
 
 }  // namespace stele::server

@@ -13,9 +13,7 @@ namespace stele::server {
 struct BackupSettings {
   static BackupSettings Of(const storage::ReadView& view);
 
-  // The URL, quoted for the shell; empty if backup is off.
-  std::string UrlWord() const;
-  // An error or a problem of the backup, as the log shows it.
+  // An error or a problem of the backup, as the log and the status show it.
   std::string LogText(const std::string& text) const;
 
   std::optional<stelepb::BackupConfig> config;  // none: backup is off

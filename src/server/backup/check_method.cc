@@ -8,7 +8,6 @@
 
 #include "src/base/sha256.h"
 #include "src/base/status_macros.h"
-#include "src/storage/archive/archive.h"
 #include "src/storage/archive/directory_storage.h"
 #include "src/storage/archive/location.h"
 
@@ -51,9 +50,6 @@ absl::StatusOr<stelepb::CheckBackupResponse> CheckBackup(const stelepb::CheckBac
       marker.ok() ? archive::Probe(location.storage.get()) : marker.status();
   // Unavailable would make the client try another member.
   if (!deletes.ok()) return absl::FailedPreconditionError(deletes.status().message());
-  const absl::StatusOr<std::vector<std::string>> archives = archive::ListArchives(location);
-  if (!archives.ok()) return absl::FailedPreconditionError(archives.status().message());
-  response.set_has_archives(!archives->empty());
   response.set_cannot_delete(!*deletes);
   response.set_marker(Sha256Of(*marker));
   if (location.key) response.set_key_id(location.key->id());

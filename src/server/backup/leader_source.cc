@@ -52,6 +52,7 @@ absl::StatusOr<LeaderSource::State> LeaderSource::Confirm() {
                (*view)->digest(),
                (*view)->history_id(),
                storage::IsFinalizedFor(storage::ApplyRule::kRevocations, **view),
+               storage::IsFinalizedFor(storage::ApplyRule::kSafeDefaults, **view),
                HasWrongTime(**view, NowMs()),
                archive::ConfirmedMs(**view, seen_ms)};
 }
@@ -124,6 +125,13 @@ absl::Status LeaderSource::Record(const stelepb::BackupProgress& progress) {
   });
   progress_version_ = version.value_or(progress_version_);
   return version.status();
+}
+
+absl::StatusOr<archive::Location> LeaderSource::OpenBriefly(const stelepb::BackupConfig& config) {
+  const auto is_late = [this, until = member_.host->Now() + absl::Seconds(5)] {
+    return is_cancelled_() || member_.host->Now() > until;
+  };
+  return member_.open_location(config, {.is_cancelled = is_late, .data_dir = member_.data_dir});
 }
 
 void LeaderSource::Warn(const std::string& text) {

@@ -38,6 +38,7 @@ class LeaderSource final : public archive::UploadSource {
   std::string Authorities() override {
     return member_.authorities(*member_.reader->Serializable());
   }
+  absl::StatusOr<archive::Location> OpenBriefly(const stelepb::BackupConfig& config) override;
   void Warn(const std::string& text) override;
 
   // In the term in which this object was made.

@@ -5,10 +5,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "spdlog/spdlog.h"
 #include "src/base/archive_wait.h"
 #include "src/base/status_macros.h"
-#include "src/base/text/printable.h"
 #include "src/server/backup/backup_settings.h"
 #include "src/server/backup/leader_source.h"
 
@@ -48,12 +46,6 @@ absl::StatusOr<archive::ReplayPlan> PlanFor(const PastStores::Question& question
   }
   return absl::OutOfRangeError(archive::Describe(question.point) +
                                " is after the end of the archive");
-}
-
-void LogFailedNote(const absl::Status& status) {
-  if (status.ok()) return;
-  spdlog::warn("backup: cannot tell the leader of damage in the archive: {}",
-               text::Printable(std::string(status.message())));
 }
 
 }  // namespace
@@ -166,9 +158,7 @@ absl::StatusOr<Reader::View> PastStores::Prepare(const Question& question) {
   const BackupSettings settings = BackupSettings::Of(*member_.reader->Serializable());
   if (!settings.is_progress_current) return absl::FailedPreconditionError("backup is off");
   absl::StatusOr<archive::Location> location = member_.open_location(
-      *settings.config, {.attempts = 4,
-                         .is_cancelled = [this] { return is_stopping_.load(); },
-                         .on_note = LogFailedNote});
+      *settings.config, {.attempts = 4, .is_cancelled = [this] { return is_stopping_.load(); }});
   if (!location.ok()) return location.status();
   const archive::Archive archive(*std::move(location), settings.progress.archive_id());
   // The WAL may release these entries once they are uploaded, so they are read before the listing.

@@ -7,7 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "spdlog/spdlog.h"
 #include "src/base/status_macros.h"
-#include "src/base/text/printable.h"
 #include "src/storage/archive/pace.h"
 
 namespace stele::server {
@@ -18,6 +17,13 @@ constexpr std::uint64_t kProofSpareBytes = std::uint64_t{32} << 20U;
 // A proof rests three times as long as it works. A nice value would be inherited by the threads
 // that RocksDB shares with the live store, and would not limit the reads.
 constexpr int kRestFactor = 3;
+
+// When this changes, so may the losses.
+std::array<std::int64_t, 3> ShapeOf(const stelepb::BackupProgress& progress) {
+  const bool has_losses = !progress.proof().losses().empty();
+  return {progress.gaps(), progress.oldest_revision(),
+          has_losses ? static_cast<std::int64_t>(progress.checkpoint_index()) : 0};
+}
 
 }  // namespace
 
@@ -54,7 +60,7 @@ std::string Verifier::problem() const {
 void Verifier::Run() {
   while (!is_stopping_) {
     const BackupSettings settings = BackupSettings::Of(*member_.reader->Serializable());
-    const std::string found = settings.config ? text::Printable(Check(settings)) : "";
+    const std::string found = settings.config ? Check(settings) : "";
     if (is_stopping_) return;
     {
       const std::lock_guard lock(mutex_);
@@ -71,10 +77,11 @@ void Verifier::Run() {
 std::string Verifier::Check(const BackupSettings& settings) {
   if (std::exchange(config_version_, settings.config_version) != settings.config_version) {
     access_ = proof_ = {};
+    TakeResult();
     passed_checks_ = 0;
   }
   const Host& host = *member_.host;
-  const archive::Pace pace = archive::Pace::Of(*settings.config);
+  const archive::Pace pace(*settings.config);
   const absl::Duration pause = absl::Milliseconds(pace.watch_ms);
   const absl::StatusOr<archive::Location> location = member_.open_location(
       *settings.config, {.attempts = 4,
@@ -82,24 +89,40 @@ std::string Verifier::Check(const BackupSettings& settings) {
                          .data_dir = member_.data_dir});
   if (!location.ok()) {
     access_.Note(location.status(), host.Now());
-  } else if (host.Now() >= access_.due && !(is_uploader_resting_ && access_.status.ok())) {
+  } else if (host.Now() >= access_.due) {
     const absl::Status status = CheckAccess(settings, *location);
     passed_checks_ = status.ok() ? passed_checks_ + 1 : 0;
     access_.Note(status, host.Now() + (status.ok() ? absl::Milliseconds(pace.round_ms) : pause));
   }
   if (access_.HasFailed()) return absl::StrCat("cannot use the backup: ", access_.status.message());
-  if (!IsProofDue(settings)) {
+  if (!member_.raft->facts().is_leader || !settings.is_progress_current ||
+      settings.progress.oldest_revision() == 0 ||
+      settings.progress.stop() != stelepb::BackupProgress::NONE) {
     proof_ = {};
     TakeResult();
-  } else if (access_.status.ok() && !HasResult() && host.Now() >= proof_.due) {
-    const absl::Duration began = host.Now();
-    const absl::Status status = Prove(settings, *location);
-    // A proof that keeps failing must not keep the member busy.
-    const absl::Duration rest = (pause + host.Now() - began) * (1 << std::min(proof_.failures, 6));
-    if (!absl::IsCancelled(status)) proof_.Note(status, host.Now() + rest);
+  } else if (access_.status.ok() && !HasResult()) {
+    CheckArchive(settings, *location);
   }
   return proof_.HasFailed() ? absl::StrCat("cannot prove a restore: ", proof_.status.message())
                             : "";
+}
+
+void Verifier::CheckArchive(const BackupSettings& settings, const archive::Location& location) {
+  const Host& host = *member_.host;
+  const archive::Pace pace(*settings.config);
+  const absl::Duration pause = absl::Milliseconds(pace.watch_ms);
+  const absl::Duration began = host.Now();
+  if (!IsProofDue(settings)) proof_ = {};
+  const bool proves = IsProofDue(settings) && began >= proof_.due;
+  const bool is_reshaped = ShapeOf(settings.progress) != listed_shape_;
+  if (!proves && began < listing_due_ && !is_reshaped) return;
+  const absl::Status status = Prove(settings, location, /*only_lists=*/!proves);
+  if (absl::IsCancelled(status)) return;
+  listed_shape_ = ShapeOf(settings.progress);
+  listing_due_ = host.Now() + absl::Milliseconds(status.ok() ? pace.listing_ms : pace.round_ms);
+  // A proof that keeps failing must not keep the member busy.
+  const absl::Duration rest = (pause + host.Now() - began) * (1 << std::min(proof_.failures, 6));
+  if (proves) proof_.Note(status, host.Now() + rest);
 }
 
 absl::Status Verifier::CheckAccess(const BackupSettings& settings,
@@ -124,7 +147,10 @@ absl::Status Verifier::CheckAccess(const BackupSettings& settings,
           "it does not see the leader's archive; all members need the same storage");
     }
   }
-  if (member_.host->Now() < probe_due_) return status;
+  // A restored cluster writes nothing to the URL.
+  const bool is_restored =
+      !settings.is_progress_current && settings.progress.url() == settings.config->url();
+  if (member_.host->Now() < probe_due_ || is_restored) return status;
   status = archive::Probe(location.storage.get()).status();
   if (status.ok()) probe_due_ = member_.host->Now() + kProbePeriod;
   return status;
@@ -132,15 +158,14 @@ absl::Status Verifier::CheckAccess(const BackupSettings& settings,
 
 bool Verifier::IsProofDue(const BackupSettings& settings) const {
   const stelepb::ArchiveProof& last = settings.progress.proof();
-  return member_.raft->facts().is_leader && settings.is_progress_current &&
-         settings.progress.oldest_revision() > 0 &&
-         settings.progress.checkpoint_index() >= settings.config->checkpoint_index() &&
+  return settings.progress.checkpoint_index() >= settings.config->checkpoint_index() &&
          (last.config_version() != settings.config_version || !last.error().empty() ||
           std::abs(member_.host->UnixMilliseconds() - last.time_ms()) >=
               archive::ProofPeriodMs(*settings.config));
 }
 
-absl::Status Verifier::Prove(const BackupSettings& settings, const archive::Location& location) {
+absl::Status Verifier::Prove(const BackupSettings& settings, const archive::Location& location,
+                             bool only_lists) {
   Host& host = *member_.host;
   const auto has_room = [this](std::uint64_t stores) {
     return !member_.is_disk_short() &&
@@ -150,15 +175,15 @@ absl::Status Verifier::Prove(const BackupSettings& settings, const archive::Loca
   const absl::Status no_room =
       absl::ResourceExhaustedError("it needs free disk space of twice the store's size");
   archive::ProofRequest request{
-      settings.progress,
+      *settings.config,
       settings.config_version,
+      settings.progress,
       host.UnixMilliseconds(),
+      only_lists,
       has_room(2) ? member_.disk : nullptr,
       absl::StrCat(member_.store_dir, "/proof-", absl::Hex(host.RandomBits())),
-      archive::SmallReplayOptions(),
-      settings.config->keep_ms()};
-  const absl::Duration began = host.Now();
-  absl::Duration resumed = began;
+      archive::SmallReplayOptions()};
+  absl::Duration resumed = host.Now();
   request.options.progress = [&](const char*, std::int64_t, std::int64_t) -> absl::Status {
     if (!is_stopping_) {
       changed_->Wait(std::min(kRestFactor * (host.Now() - resumed), absl::Seconds(2)));
@@ -175,12 +200,15 @@ absl::Status Verifier::Prove(const BackupSettings& settings, const archive::Loca
       archive::Prove(archive::Archive(location, settings.progress.archive_id()), request);
   member_.disk->files()->RemoveTree(request.dir).IgnoreError();
   if (!result.ok()) return result.status();
-  result->began_ms = absl::ToInt64Milliseconds(began);
   // Damage is reported through the uploader's record, and counts here only to delay the next try.
   absl::Status status = result->proof.error().empty()
                             ? absl::OkStatus()
                             : absl::UnavailableError(result->proof.error());
   if (request.disk == nullptr) status = no_room;
+  if (result->is_listing) {
+    status = only_lists ? absl::OkStatus()
+                        : absl::UnavailableError("the archive waits for a new checkpoint");
+  }
   const std::lock_guard lock(mutex_);
   result_ = *std::move(result);
   return status;

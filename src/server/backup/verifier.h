@@ -1,7 +1,9 @@
 // Tests the backup with the key and the credentials that are on the disk now. Every member checks
-// that it could take the uploads over, and the leader proves a restore on a schedule.
+// that it could take the uploads over, and the leader lists the archive and proves a restore on a
+// schedule.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <memory>
@@ -26,8 +28,6 @@ class Verifier {
   void Wake() { changed_->Notify(); }
   void Stop();
 
-  // While the uploader rests, its own requests show that this member reaches the storage.
-  void NoteRest(bool is_resting) { is_uploader_resting_ = is_resting; }
   // For the uploader. Each result is returned once.
   std::optional<archive::ProofResult> TakeResult();
   // Empty if all is well.
@@ -38,7 +38,9 @@ class Verifier {
   absl::Status CheckAccess(const BackupSettings& settings, const archive::Location& location);
   bool HasResult() const;
   bool IsProofDue(const BackupSettings& settings) const;
-  absl::Status Prove(const BackupSettings& settings, const archive::Location& location);
+  void CheckArchive(const BackupSettings& settings, const archive::Location& location);
+  absl::Status Prove(const BackupSettings& settings, const archive::Location& location,
+                     bool only_lists);
 
   // Something that is tried from time to time.
   struct Attempts {
@@ -54,13 +56,14 @@ class Verifier {
   const BackupMember& member_;
   const std::shared_ptr<Wakeup> changed_ = member_.host->MakeWakeup();
   std::atomic<bool> is_stopping_ = false;
-  std::atomic<bool> is_uploader_resting_ = false;
   // These belong to the thread.
   std::uint64_t config_version_ = 0;
   Attempts access_;
   std::uint64_t passed_checks_ = 0;  // of the access, in a row
   Attempts proof_;
   absl::Duration probe_due_;
+  absl::Duration listing_due_;
+  std::array<std::int64_t, 3> listed_shape_{};  // from ShapeOf, at the last check of the archive
 
   mutable std::mutex mutex_;  // guards what follows
   std::optional<archive::ProofResult> result_;

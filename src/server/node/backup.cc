@@ -26,7 +26,6 @@ Backup::Backup(const Common* common, Disk* disk, ClusterMember* member, const Me
               .hold_bytes = common->memory_budget.cache_bytes(),
               .open_location = std::move(open_location),
               .facts = &member->replica(),
-              .is_forced = member->boot().origin().keeps_force_flag,
               .forced_index = member->boot().origin().forced_index,
               .authorities =
                   [pki](const storage::ReadView& view) {

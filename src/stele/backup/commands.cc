@@ -26,19 +26,35 @@ absl::Status BackupIsOff() {
   return cli::Failure(cli::kExitError, "backup is off; see `stele backup enable --help`");
 }
 
-struct DisableCommand {
-  void Register(cli::FlagSet& /*flags*/) {}
+// Whether the cluster waits for a take-over, so that the archive is not its own.
+bool IsStopped(const StoredConfig& stored) {
+  const std::uint64_t owner = stored.progress.origin().owner();
+  return stored.progress.stop() != stelepb::BackupProgress::NONE ||
+         (owner != 0 && owner != stored.cluster_id);
+}
 
-  static absl::Status Run(cli::Session& session, const client::Caller& caller,
-                          const cli::Arguments& arguments) {
+struct DisableCommand {
+  void Register(cli::FlagSet& flags) {
+    flags.Add("yes", &is_confirmed, "Also if the last writes cannot be uploaded");
+    flags.Shorthand('y');
+  }
+
+  absl::Status Run(cli::Session& session, const client::Caller& caller,
+                   const cli::Arguments& arguments) const {
     if (!arguments.empty()) return NoArguments();
     STELE_TRY_ASSIGN(StoredConfig stored, ReadStoredConfig(caller));
     if (!stored.config) {
       PrintResult(session, {{"enabled", false}, {"changed", false}}, "Backup is off already.\n");
       return absl::OkStatus();
     }
-    // A backup whose storage is gone must still be turned off.
-    const absl::Status uploaded = UploadLastWrites(caller, &stored);
+    const absl::Status uploaded =
+        IsStopped(stored) ? absl::FailedPreconditionError("this cluster was uploading nothing")
+                          : UploadLastWrites(caller, &stored);
+    if (!uploaded.ok() && !IsStopped(stored) && !is_confirmed) {
+      return cli::Failure(cli::kExitError,
+                          absl::StrCat("backup stays on: ", uploaded.message(),
+                                       ". See `stele backup status`, or add --yes"));
+    }
     if (!uploaded.ok()) cli::Warn(std::string(uploaded.message()));
     stelepb::SettingChange change;
     change.set_name(archive::kConfigSetting);
@@ -55,6 +71,8 @@ struct DisableCommand {
                              text::Printable(stored.config->url()), " and no longer expires.\n"));
     return absl::OkStatus();
   }
+
+  bool is_confirmed = false;
 };
 
 std::string ProofText(const stelepb::BackupReport& report) {
@@ -75,10 +93,6 @@ struct NowCommand {
     if (!arguments.empty()) return NoArguments();
     STELE_TRY_ASSIGN(StoredConfig stored, ReadStoredConfig(caller));
     if (!stored.config) return BackupIsOff();
-    for (const status::MemberState& member : status::SurveyorOf(session).Run().members) {
-      if (!member.report || member.report->version() != "0.3.0") continue;
-      return cli::Failure(cli::kExitError, "this needs Stele 0.4.0 or later on every member");
-    }
     // On a following cluster, a read waits for the source's writes.
     const auto read = caller.client->Range(
         client::GetOf(client::KeyRange::One("health"), {.count_only = true}), caller.options);
@@ -166,7 +180,7 @@ std::vector<cli::Command> Commands() {
   return {
       {"backup enable", "<url>",
        "Archives the cluster's data and every change to a bucket or directory",
-       "  stele backup enable file:///mnt/backup --keep 7d\n"
+       "  stele backup enable file:///mnt/backup --key-file /etc/stele/backup.key --keep 7d\n"
        "  stele backup enable s3://bucket/prod --s3-endpoint https://s3.example:9000 \\\n"
        "    --s3-credentials-file /etc/stele/s3 --key-file /etc/stele/backup.key\n\n"
        "Paths are those on the members, and every member needs the files. Run it again with the "

@@ -4,8 +4,10 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "src/base/finalization.h"
 #include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
@@ -40,9 +42,13 @@ void WarnOfKeptObjects(stelepb::BackupConfig config) {
 }
 
 // Any member may become the leader, so each must reach the same place with the same key.
-// Returns the first response.
+// Returns the first response, in which `shares_disk` is that of any member. A member objects to a
+// retention that came with restored data, so it does not hear of one that `has_chosen_keep`.
 absl::StatusOr<stelepb::CheckBackupResponse> CheckMembers(const cli::Session& session,
+                                                          bool has_chosen_keep,
                                                           stelepb::BackupConfig* config) {
+  stelepb::BackupConfig asked = *config;
+  if (has_chosen_keep) asked.clear_keep_ms();
   status::Surveyor surveyor = status::SurveyorOf(session);
   const status::Survey survey = surveyor.Run();
   std::optional<stelepb::CheckBackupResponse> first;
@@ -55,13 +61,14 @@ absl::StatusOr<stelepb::CheckBackupResponse> CheckMembers(const cli::Session& se
       continue;
     }
     stelepb::CheckBackupRequest request;
-    request.set_config(config->SerializeAsString());
+    request.set_config(asked.SerializeAsString());
     request.set_creates(!first);
     const absl::StatusOr<stelepb::CheckBackupResponse> checked =
         client::CheckBackup({surveyor.CallerOf(member).client, {kMemberCheckTime}}, request);
     if (!checked.ok()) {
+      const std::string reason(ExplainOldServer(checked.status()).message());
       return MemberFailure(member, absl::StrCat("cannot use ", text::Printable(config->url()), ": ",
-                                                ExplainOldServer(checked.status()).message()));
+                                                WithUrlOf(*config, reason)));
     }
     if (!first) {
       first = *checked;
@@ -78,10 +85,7 @@ absl::StatusOr<stelepb::CheckBackupResponse> CheckMembers(const cli::Session& se
                                                 text::Printable(config->key_file())));
     }
     keeps_objects |= checked->cannot_delete();
-    if (checked->shares_disk()) {
-      cli::Warn(absl::StrCat("the archive is on the same disk as the data of ",
-                             status::NameOf(member), ", and would be lost with it"));
-    }
+    if (checked->shares_disk()) first->set_shares_disk(true);
   }
   if (!first) {
     return absl::UnavailableError(survey.error.empty() ? "no member answers" : survey.error);
@@ -98,45 +102,16 @@ absl::StatusOr<stelepb::CheckBackupResponse> CheckMembers(const cli::Session& se
   return *first;
 }
 
-// The chart's job runs at every sync. It must not let an empty store pass for the one that was
-// lost.
-absl::Status CheckIsNoSuccessor(const StoredConfig& stored, bool url_has_archives) {
-  const bool is_sync = std::getenv("HELM_SYNC") != nullptr;  // NOLINT(concurrency-mt-unsafe)
-  if (!is_sync || !url_has_archives || stored.config || !stored.progress.archive_id().empty()) {
-    return absl::OkStatus();
-  }
-  return cli::Failure(cli::kExitError,
-                      "nothing was changed: this store has never had a backup, and the URL has "
-                      "the archive of another. If the volumes were lost, restore that archive "
-                      "(docs/helm.md). To keep this store, choose another backup.url");
-}
-
-void WarnOfFormerUrl(const StoredConfig& before, const stelepb::BackupProgress& now) {
-  if (now.history_id() != before.progress.history_id()) return;
-  for (const stelepb::ArchiveDeparture& departure : now.departures()) {
-    if (departure.archive_id() != before.progress.archive_id()) continue;
-    const std::string url = text::Printable(before.progress.url());
-    if (departure.revision() < before.revision) {
-      cli::Warn(absl::StrCat(url, " lacks the last writes, so points between revisions ",
-                             departure.revision(), " and ", now.oldest_revision(),
-                             " cannot be restored"));
-    }
-    if (!departure.is_recorded()) {
-      cli::Warn(absl::StrCat("the move is not recorded at ", url,
-                             ", so a restore from there will not warn that its data is old"));
-    }
-  }
-}
-
 void WarnOfLostHistory(const StoredConfig& before, const stelepb::BackupProgress& now) {
   const stelepb::ArchiveOrigin& origin = now.origin();
-  if (origin.parent().empty() || origin.parent() != before.progress.archive_id()) return;
+  if (before.progress.archive_id().empty() || origin.id() == before.progress.archive_id()) return;
   if (now.history_id() == before.progress.history_id() &&
       origin.fork_revision() < before.revision) {
     cli::Warn(absl::StrCat(
         "the earlier archive lacks the last writes, so points between revisions ",
         origin.fork_revision(), " and ", now.oldest_revision(), " cannot be restored"));
   }
+  if (origin.parent() != before.progress.archive_id()) return;
   if (!before.progress.key_id().empty() && now.parent_key_id().empty()) {
     cli::Warn(absl::StrCat("the new key does not open the earlier archive ", origin.parent(),
                            ", because the leader no longer had its key; keep that key"));
@@ -158,7 +133,6 @@ absl::Status AwaitFirstCheckpoint(const cli::Session& session, const client::Cal
         }
         for (const std::string& problem : report.problems()) cli::Warn(problem);
         WarnOfLostHistory(written, now.progress);
-        WarnOfFormerUrl(written, now.progress);
         PrintResult(session, StatusJson(report, config), status::BackupLine(report));
         return true;
       });
@@ -178,12 +152,14 @@ class EnableCommand {
     flags.Add("include-cas", &includes_cas_,
               "Keep the CAs of --init in the encrypted archive (default: yes for a first backup)");
     flags.Add("take-over", &takes_over_,
-              "Declare this cluster production, among its copies at the URL");
+              "Declare this cluster production, after a restore or if the URL has another archive");
+    flags.Add("unencrypted", &allows_plain_, "Allow an archive without --key-file");
+    flags.Add("same-disk", &allows_same_disk_, "Allow an archive on the disk of a member's data");
     flags.Add("accept-loss", &accepts_loss_,
               "Stop reporting the earlier revisions that are known not to be restorable");
     flags.Add("s3-encryption", &s3_encryption_,
               "Ask the server to encrypt: AES256, aws:kms, or the ID of a KMS key");
-    flags.Add("yes", &is_confirmed_, "Allow a shorter --keep, or the end of encryption");
+    flags.Add("yes", &is_confirmed_, "Go on despite a refusal that names this flag");
     flags.Shorthand('y');
     access_.Register(flags);
   }
@@ -205,8 +181,9 @@ class EnableCommand {
     }
     STELE_TRY_ASSIGN(StoredConfig stored, ReadStoredConfig(caller));
     STELE_TRY_ASSIGN(stelepb::BackupConfig config, MakeConfig(arguments[0], stored));
-    STELE_TRY_ASSIGN(const stelepb::CheckBackupResponse checked, CheckMembers(session, &config));
-    STELE_TRY(CheckIsNoSuccessor(stored, checked.has_archives()));
+    STELE_TRY_ASSIGN(const stelepb::CheckBackupResponse checked,
+                     CheckMembers(session, flags_->IsGiven("keep"), &config));
+    STELE_TRY(CheckIsProtected(stored, config, checked.shares_disk()));
     STELE_TRY(DecideOnCas(stored, checked.has_cas(), &config));
     stored.config = config;
     STELE_TRY(WriteConfig(caller, &stored));
@@ -217,6 +194,31 @@ class EnableCommand {
   }
 
  private:
+  // The operator is asked once for each URL, so a later change of another flag needs neither.
+  absl::Status CheckIsProtected(const StoredConfig& stored, const stelepb::BackupConfig& config,
+                                bool shares_disk) const {
+    const bool is_known = stored.progress.url() == config.url();
+    const bool ends_encryption = flags_->IsGiven("key-file") && is_confirmed_;
+    std::vector<std::string> dangers;
+    if (config.key_file().empty() && !allows_plain_ && !ends_encryption &&
+        !(is_known && stored.progress.key_id().empty())) {
+      dangers.emplace_back("would not be encrypted; give --key-file, or add --unencrypted");
+    }
+    if (shares_disk && !allows_same_disk_ && !is_known) {
+      dangers.emplace_back(
+          "would be lost with the disk of a member's data; choose another, or add --same-disk");
+    }
+    if (dangers.empty()) return absl::OkStatus();
+    return cli::Failure(cli::kExitError,
+                        "nothing was changed: the archive " + absl::StrJoin(dangers, ". It "));
+  }
+
+  // The chart's job runs at every sync, and must declare a cluster production only once.
+  bool TakesOver(const StoredConfig& stored) const {
+    const bool is_sync = std::getenv("HELM_SYNC") != nullptr;  // NOLINT(concurrency-mt-unsafe)
+    return takes_over_ && !(is_sync && stored.progress.origin().owner() == stored.cluster_id);
+  }
+
   // Whoever has the key of an existing backup must not gain the CAs without the operator's consent.
   absl::Status DecideOnCas(const StoredConfig& stored, bool has_cas,
                            stelepb::BackupConfig* config) const {
@@ -247,22 +249,22 @@ class EnableCommand {
     if (flags_->IsGiven("verify-every")) {
       config->set_verify_ms(absl::ToInt64Milliseconds(verify_period_));
     }
+    // For the members' check. DecideOnCas has the last word.
+    const bool had_cas =
+        stored.config ? stored.config->includes_cas() : stored.progress.holds_cas();
+    config->set_includes_cas(flags_->IsGiven("include-cas") ? includes_cas_ : had_cas);
     if (flags_->IsGiven("s3-encryption")) config->set_s3_encryption(s3_encryption_);
     if (flags_->IsGiven("s3-virtual-hosted")) {
       config->set_s3_virtual_hosted(access_.s3_virtual_hosted);
     }
     if (flags_->IsGiven("s3-instance-role")) config->set_s3_instance_role(access_.s3_instance_role);
-    config->set_takes_over_from(takes_over_ ? stored.progress.archive_id() : "");
-    if (is_confirmed_) config->set_unencrypted_cluster_id(stored.cluster_id);
-    if (accepts_loss_) {
-      config->clear_accepted_losses();
-      for (const stelepb::ArchiveLoss& loss : stored.progress.proof().losses()) {
-        config->add_accepted_losses(loss.first_revision());
-      }
-    }
+    config->set_takes_over_from(TakesOver(stored) ? stored.progress.archive_id() : "");
+    config->set_takes_over_cluster_id(TakesOver(stored) ? stored.cluster_id : 0);
+    if (is_confirmed_) config->set_confirmed_cluster_id(stored.cluster_id);
+    if (accepts_loss_) *config->mutable_accepted_losses() = stored.progress.proof().losses();
     // What was written while the backup was off was not meant to be kept.
     if (!stored.config && stored.progress.url() == config->url()) {
-      config->add_accepted_losses(stored.progress.newest_revision() + 1);
+      config->add_unpromised_revisions(stored.progress.newest_revision() + 1);
     }
   }
 
@@ -296,13 +298,6 @@ class EnableCommand {
                        cli::OutputTime(absl::FromUnixMillis(stored.progress.oldest_time_ms())),
                        ", and --keep would delete a part of it; add --yes to do so"));
     }
-    if (config.key_file().empty() &&
-        (flags_->IsGiven("key-file") || !stored.progress.key_id().empty())) {
-      return cli::Failure(
-          cli::kExitError,
-          "nothing was changed: the archive would not be encrypted; give --key-file, "
-          "or add --yes");
-    }
     return config;
   }
 
@@ -316,6 +311,8 @@ class EnableCommand {
   bool includes_cas_ = false;
   bool takes_over_ = false;
   bool accepts_loss_ = false;
+  bool allows_plain_ = false;
+  bool allows_same_disk_ = false;
   std::string s3_encryption_;
 };
 

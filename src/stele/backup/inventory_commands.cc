@@ -117,6 +117,10 @@ class PruneCommand {
       PrintResult(session, result, absl::StrCat("--yes would remove ", what, ".\n"));
       return absl::OkStatus();
     }
+    if (plan.promise) {
+      STELE_TRY_ASSIGN(const archive::ChosenArchive kept, inventory.Choose(plan.kept_archive_id));
+      STELE_TRY(kept.archive.Write(archive::NameOf(*plan.promise), {}, /*compresses=*/false));
+    }
     cli::Progress progress("removing objects", std::ssize(plan.names),
                            cli::Progress::Unit::kPieces);
     for (const std::string& name : plan.names) {

@@ -12,6 +12,7 @@
 #include "src/stele/history/command_parts.h"
 #include "src/stele/history/commands.h"
 #include "src/storage/archive/source_time.h"
+#include "src/storage/state_machine/refound.h"
 
 namespace stele::backup {
 namespace {
@@ -122,7 +123,7 @@ class PastHistoryCommand {
       STELE_TRY_ASSIGN(const auto replay, scratch.Build(*plan, /*removes_compacted=*/false));
       STELE_TRY_ASSIGN(const auto past, replay->UncompactedView());
       const std::int64_t last = std::min(plan->point.value, past->current_revision());
-      if (last < newest && newest - last < archive::kRevisionBump) {
+      if (last < newest && newest - last < storage::kRevisionBump) {
         cli::Warn(absl::StrCat("the archive lacks revisions ", last + 1, " to ", newest));
       }
       if (past->compact_revision() >= newest) break;  // the first copy of a followed cluster

@@ -25,15 +25,14 @@ namespace {
 // Removes and returns the one problem that does not concern the newest state.
 std::string TakeLoss(const StoredConfig& stored, stelepb::BackupReport* report) {
   if (!stored.config) return "";
-  const std::string loss = archive::LossProblem(*stored.config, stored.progress.proof());
-  std::string runnable = WithUrlOf(*stored.config, loss);
+  std::string loss =
+      WithUrlOf(*stored.config, archive::LossProblem(*stored.config, stored.progress.proof()));
   auto& problems = *report->mutable_problems();
   const auto found = std::find_if(problems.begin(), problems.end(), [&](const std::string& each) {
-    // A leader of release 0.6.0 does not supply the URL.
-    return each.ends_with(text::Printable(runnable)) || each.ends_with(loss);
+    return each.ends_with(text::Printable(loss));
   });
   if (!loss.empty() && found != problems.end()) problems.erase(found);
-  return runnable;
+  return loss;
 }
 
 }  // namespace
@@ -69,7 +68,7 @@ absl::Status WriteConfig(const client::Caller& caller, StoredConfig* stored) {
 }
 
 absl::Status UploadLastWrites(const client::Caller& caller, StoredConfig* stored) {
-  constexpr absl::Duration kStandstill = absl::Seconds(20);  // longer than a claim
+  constexpr absl::Duration kStandstill = absl::Seconds(20);
   STELE_TRY(WriteConfig(caller, stored));
   for (cli::Poll poll(absl::Milliseconds(50), kStandstill); poll.Wait();) {
     const absl::StatusOr<StoredConfig> now = ReadStoredConfig(caller);

@@ -2,7 +2,6 @@
 
 #include <filesystem>
 #include <iostream>
-#include <mutex>
 #include <optional>
 #include <system_error>
 
@@ -17,17 +16,6 @@
 #include "src/storage/archive/s3_credentials.h"
 
 namespace stele::cli {
-namespace {
-
-void WarnOfNote(const absl::Status& status) {
-  Warn(status.ok()
-           ? "a note at the URL asks the archive's cluster to check it; see `stele backup "
-             "status` there"
-           : absl::StrCat("cannot leave a note of the damage at the URL (", status.message(),
-                          "); `stele backup now` has the cluster test its archive"));
-}
-
-}  // namespace
 
 void ArchiveFlags::Register(FlagSet& flags) {
   flags.Add("s3-endpoint", &s3_endpoint, "The URL of an S3-compatible server (default: AWS)");
@@ -70,14 +58,10 @@ absl::StatusOr<archive::Inventory> ReadInventory(const stelepb::BackupConfig& co
   const auto on_outage = [](const absl::Status& status) {
     Warn(absl::StrCat(status.message(), "; retrying for five minutes"));
   };
-  const auto on_note = [once = std::make_shared<std::once_flag>()](const absl::Status& status) {
-    std::call_once(*once, WarnOfNote, status);
-  };
-  STELE_TRY_ASSIGN(const archive::Location location,
-                   archive::OpenLocation(config, {.attempts = 12,
-                                                  .trusts_credentials_file = is_local,
-                                                  .on_outage = on_outage,
-                                                  .on_note = on_note}));
+  STELE_TRY_ASSIGN(
+      const archive::Location location,
+      archive::OpenLocation(
+          config, {.attempts = 12, .trusts_credentials_file = is_local, .on_outage = on_outage}));
   return archive::Inventory::Read(location);
 }
 

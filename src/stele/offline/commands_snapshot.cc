@@ -9,6 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "src/base/pki/private_file.h"
+#include "src/base/status_macros.h"
 #include "src/base/url.h"
 #include "src/command/command.h"
 #include "src/command/exit_status.h"
@@ -19,7 +20,7 @@
 #include "src/stele/offline/snapshot_download.h"
 #include "src/stele/offline/snapshot_file.h"
 #include "src/stele/offline/snapshot_offline.h"
-#include "src/storage/archive/restore.h"
+#include "src/storage/archive/location.h"
 #include "src/storage/backup/backup_state.h"
 #include "src/storage/etcd/export_etcd.h"
 #include "src/storage/member/listed_urls.h"
@@ -150,7 +151,8 @@ struct RestoreFlags {
   int64_t initial_memory_map_size = 0;
   ArchiveRestore archive;
   bool is_bump_given = false;
-  int64_t revision_min = 0;
+  bool raises_files = false;  // etcd's programs keep the revision of a snapshot
+  std::string chart_id;       // of the chart's restore
 
   void Register(FlagSet& set) {
     set.Add("name", &name, "This member's name");
@@ -162,7 +164,8 @@ struct RestoreFlags {
     set.Add("data-dir", &data_dir, "A new or empty directory (default <name>.stele)");
     set.Add("wal-dir", &wal_dir, "A separate directory for the WAL, as for steled");
     set.Add("skip-hash-check", &skip_hash_check, "Accept a file that has no trailing SHA-256");
-    set.Add("bump-revision", &bump_revision, "How much to add to the revision");
+    set.Add("bump-revision", &bump_revision,
+            "How much to add to the revision (default: enough that none is used again)");
     set.Add("mark-compacted", &mark_compacted,
             "Mark all history up to the new revision as compacted (with --bump-revision)");
     set.Add("initial-memory-map-size", &initial_memory_map_size,
@@ -201,11 +204,12 @@ absl::StatusOr<server::RestoreRequest> RequestOf(const RestoreFlags& flags,
   request.name = flags.name;
   request.token = flags.initial_cluster_token;
   request.jump = {flags.bump_revision, flags.mark_compacted};
-  request.revision_min = flags.revision_min;
+  request.raises = !flags.is_bump_given && (flags.raises_files || archive::IsArchiveUrl(path));
+  request.unix_ms = absl::ToUnixMillis(absl::Now());
   request.check_hash = !flags.skip_hash_check;
   // A second restore of a backup has the cluster ID of the first, and Patroni refuses a term that
   // falls under one ID. Nothing but the clock connects the two, and it outruns any elections.
-  request.term_min = {static_cast<uint64_t>(std::max<int64_t>(0, absl::ToUnixMillis(absl::Now())))};
+  request.term_min = {static_cast<uint64_t>(std::max<int64_t>(0, request.unix_ms))};
   return request;
 }
 
@@ -229,10 +233,13 @@ absl::Status Restore(const RestoreFlags& flags, const Arguments& arguments) {
   if (!request.ok()) return request.status();
   const absl::StatusOr<server::RestoredMember> restored =
       archive::IsArchiveUrl(arguments[0])
-          ? flags.archive.Run(arguments[0], *request, !flags.is_bump_given)
+          ? flags.archive.Run(arguments[0], *request, flags.chart_id)
           : RestoreFile(flags, *request);
   if (!restored.ok()) return restored.status();
-  if (!archive::IsArchiveUrl(arguments[0]) && !flags.is_bump_given) {
+  if (request->raises) {
+    absl::FPrintF(
+        stderr, "The revision is raised and earlier ones are compacted, so that clients reload.\n");
+  } else if (!flags.is_bump_given) {
     absl::FPrintF(stderr,
                   "Note: the revision goes back to that of the snapshot, so later revisions "
                   "will be used again. If clients have seen any, restore all "
@@ -252,21 +259,19 @@ absl::Status Restore(const RestoreFlags& flags, const Arguments& arguments) {
 
 // For the chart's init container, which runs again at each start of its pod. A variable selects
 // this, because the chart also runs the images of releases that would refuse a new flag.
-absl::Status RestoreOnce(const std::string& id, RestoreFlags flags, const Arguments& arguments) {
+absl::Status RestoreOnce(const RestoreFlags& flags, const Arguments& arguments) {
   const std::string record = flags.data_dir + "/restored-as";
-  if (pki::ReadPrivateFile(record).value_or("") == id) {
+  if (pki::ReadPrivateFile(record).value_or("") == flags.chart_id) {
     Session::Write("This restore is done already, so the data stays as it is.\n");
     return absl::OkStatus();
   }
-  if (!flags.is_bump_given && std::ranges::none_of(arguments, archive::IsArchiveUrl)) {
-    flags.is_bump_given = flags.mark_compacted = true;
-    flags.bump_revision = archive::kRevisionBump;
-    // Only the clock puts a second restore of one file above the writes that followed the first.
-    const absl::Time origin = absl::FromCivil(absl::CivilYear(2026), absl::UTCTimeZone());
-    flags.revision_min = (absl::Now() - origin) / absl::Microseconds(20);
-  }
-  const absl::Status status = Restore(flags, arguments);
-  return status.ok() ? pki::WritePrivateFile(record, id) : status;
+  // A new volume lacks the record, so the backup gets one too (restore_archive.h).
+  const bool is_file = arguments.size() == 1 && !archive::IsArchiveUrl(arguments[0]);
+  const std::string beside = is_file ? arguments[0] + ".restored-" + flags.chart_id : "";
+  if (is_file && pki::ReadPrivateFile(beside).ok()) return RestoredBeforeError(beside);
+  STELE_TRY(Restore(flags, arguments));
+  if (is_file) pki::WritePrivateFile(beside, "").IgnoreError();  // the volume may be read-only
+  return pki::WritePrivateFile(record, flags.chart_id);
 }
 
 Runner PrepareRestore(FlagSet& set) {
@@ -278,8 +283,9 @@ Runner PrepareRestore(FlagSet& set) {
       flags->data_dir = flags->name + std::string(session.behavior().data_dir_suffix);
     }
     const char* const id = std::getenv("HELM_RESTORE_ID");  // NOLINT(concurrency-mt-unsafe)
-    if (id != nullptr && *id != '\0') return RestoreOnce(id, *flags, arguments);
-    return Restore(*flags, arguments);
+    flags->chart_id = id == nullptr ? "" : id;
+    flags->raises_files = &session.behavior() != &server::kUnderEtcdName;
+    return flags->chart_id.empty() ? Restore(*flags, arguments) : RestoreOnce(*flags, arguments);
   };
 }
 
@@ -309,7 +315,7 @@ std::vector<Command> SnapshotCommands() {
        "  Every member of the new cluster is restored from the same file with the same members,\n"
        "  token and bump; then each is started with --name, --data-dir and its URLs.\n"
        "  stele snapshot restore s3://bucket/prod --to 2026-12-24T14:00:00Z --name m1 ...\n"
-       "  This restores a point of a continuous backup, and bumps the revision unless\n"
+       "  This restores a point of a continuous backup. Each restore raises the revision unless\n"
        "  --bump-revision is given.\n",
        PrepareRestore, /*is_local=*/true},
       {"snapshot export", "<backup> <file>", "Converts a backup to a snapshot that etcd restores",

@@ -4,6 +4,7 @@
 
 #include "src/base/status_macros.h"
 #include "src/command/exit_status.h"
+#include "src/storage/archive/restore.h"
 #include "src/storage/posix_file_system.h"
 
 namespace stele::cli {
@@ -15,6 +16,13 @@ void PrintUserChanges(const char* fate, const std::vector<std::string>& changes)
 }
 
 }  // namespace
+
+absl::Status RestoredBeforeError(const std::string& record) {
+  return Failure(kExitError,
+                 "this release has made this restore before, and has lost that volume since. To "
+                 "get the same point again, delete " +
+                     record + "; otherwise install a new release");
+}
 
 void ArchiveRestore::Register(FlagSet& flags) {
   flags.Add("to", &to_, "For an archive: `latest`, a revision, a time, or `index:N`");
@@ -38,15 +46,19 @@ absl::Status ArchiveRestore::CheckUnused() const {
 
 absl::StatusOr<server::RestoredMember> ArchiveRestore::Run(const std::string& url,
                                                            const server::RestoreRequest& request,
-                                                           bool bumps) const {
+                                                           const std::string& chart_id) const {
   STELE_TRY_ASSIGN(const archive::Point point, ParseArchivePoint(to_));
   stelepb::BackupConfig config;
   config.set_url(url);
   STELE_TRY(access_.Fill(&config));
   STELE_TRY_ASSIGN(const archive::Inventory inventory, ReadInventory(config, /*is_local=*/true));
+  const std::string record = std::string(archive::kLineageFolder) + "restored-" + chart_id;
+  if (!chart_id.empty() && inventory.lineage.names.contains(record)) {
+    return RestoredBeforeError(config.url() + "/" + record);
+  }
   STELE_TRY_ASSIGN(archive::ArchiveChain line, ChooseLine(inventory, archive_id_));
   const archive::RestoreChoices choices = {
-      point, bumps, is_drill_ ? config.url() : "",
+      point, is_drill_ ? config.url() : "",
       !is_drill_ && !makes_new_cas_ && request.members.size() == 1, wants_old_users_};
   storage::PosixFileSystem fs;
   server::LocalDisk disk(&fs);
@@ -55,24 +67,26 @@ absl::StatusOr<server::RestoredMember> ArchiveRestore::Run(const std::string& ur
       archive::RestoreArchive(inventory, &line, choices, &disk, request, progress.Options());
   progress.Clear();
   if (!restored.ok()) return restored.status();
+  // A cluster that may not write there cannot become production either.
+  if (!chart_id.empty()) inventory.location.storage->Put(record, "\n").IgnoreError();
   std::cerr << "Restored " << archive::Describe(restored->position) << ".\n";
-  if (restored->new_revision != restored->position.revision) {
-    std::cerr << "The revision is now " << restored->new_revision
-              << " and earlier ones are compacted, so that clients reload.\n";
-  }
   if (request.members.size() > 1) {
     std::cerr << "Restore the other members with: --archive-id " << restored->archive_id
               << " --to index:" << restored->position.index << (is_drill_ ? " --drill" : "")
               << (wants_old_users_ ? " --old-users" : "");
-    // Once the first members run, their archive would raise the revision of the others.
-    const std::int64_t bump = restored->new_revision - restored->position.revision;
-    std::cerr << " --bump-revision " << bump << (bump > 0 ? " --mark-compacted\n" : "\n");
+    if (!request.raises) std::cerr << " --bump-revision " << request.jump.by;
+    std::cerr << (request.jump.compact ? " --mark-compacted\n" : "\n");
   }
   PrintUserChanges("stay in force; --old-users undoes them", restored->kept_changes);
   PrintUserChanges("are undone", restored->undone_changes);
   if (!restored->access_note.empty()) std::cerr << restored->access_note << "\n";
   if (!restored->backup_note.empty()) std::cerr << restored->backup_note << "\n";
   if (is_drill_) std::cerr << "This is a drill: the cluster writes nothing to the URL.\n";
+  if (!is_drill_) {
+    std::cerr << "The cluster uploads nothing until you declare it production with `stele backup "
+                 "enable "
+              << inventory.location.arguments << " --take-over`.\n";
+  }
   if (restored->has_cas) {
     std::cerr << "The CAs are restored, so existing certificates work. Start this member, and "
                  "invite the others.\nIf the original cluster still runs, this copy can control "

@@ -9,16 +9,19 @@
 
 namespace stele::cli {
 
+// For a restore by the chart whose `record` beside the backup shows that it was made before.
+absl::Status RestoredBeforeError(const std::string& record);
+
 class ArchiveRestore {
  public:
   void Register(FlagSet& flags);
   // Fails if a flag for archives was given, which a snapshot file would silently ignore.
   absl::Status CheckUnused() const;
 
-  // `bumps`: the user has not chosen a revision bump.
+  // A `chart_id` that is not empty is recorded at the URL, and refused if it is there already.
   absl::StatusOr<server::RestoredMember> Run(const std::string& url,
                                              const server::RestoreRequest& request,
-                                             bool bumps) const;
+                                             const std::string& chart_id) const;
 
  private:
   ArchiveFlags access_;

@@ -10,7 +10,6 @@
 #include "google/protobuf/wire_format_lite.h"
 #include "src/base/sha256.h"
 #include "src/base/status_macros.h"
-#include "src/storage/archive/damage_note.h"
 #include "src/storage/archive/hmac.h"
 
 namespace stele::archive {
@@ -99,6 +98,13 @@ absl::StatusOr<Catalog> Archive::List(const std::string& prefix) const {
   return catalog;
 }
 
+absl::StatusOr<Catalog> Archive::List() const {
+  STELE_TRY_ASSIGN(Catalog before, List(kPromiseFolder));
+  STELE_TRY_ASSIGN(Catalog catalog, List(""));
+  catalog.promises = std::move(before.promises);
+  return catalog;
+}
+
 absl::Status Archive::Put(const Segment& segment, const SegmentContent& content) const {
   std::string framing;
   return Write(NameOf(segment), Encoded(content, &framing), /*compresses=*/true);
@@ -168,21 +174,10 @@ absl::StatusOr<std::string> Archive::Read(const std::string& name) const {
   const std::string path = absl::StrCat(id_, "/", name);
   absl::StatusOr<std::string> sealed = location_.storage->Get(path);
   if (absl::IsNotFound(sealed.status())) sealed = absl::DataLossError(path + " is missing");
-  absl::StatusOr<std::string> content =
-      sealed.ok() ? Unseal(path, *std::move(sealed), location_.key) : sealed;
-  if (absl::IsDataLoss(content.status())) Doubt(name);
-  return content;
-}
-
-void Archive::Doubt(const std::string& name) const {
-  const Suspect suspect = {id_, name};
-  if (location_.on_note && SuspectOf(NoteName(suspect))) {
-    location_.on_note(LeaveNote(location_.storage.get(), suspect));
-  }
+  return sealed.ok() ? Unseal(path, *std::move(sealed), location_.key) : sealed;
 }
 
 absl::Status Archive::Damaged(const std::string& name) const {
-  Doubt(name);
   return absl::DataLossError(absl::StrCat(id_, "/", name, " is damaged"));
 }
 

@@ -44,7 +44,9 @@ class Archive {
   std::string HashOf(std::string_view bytes) const;
 
   // Of the objects whose names begin with `prefix`.
-  absl::StatusOr<Catalog> List(const std::string& prefix = "") const;
+  absl::StatusOr<Catalog> List(const std::string& prefix) const;
+  // Of all objects. If the archive grows meanwhile, its promise does not end after them.
+  absl::StatusOr<Catalog> List() const;
 
   absl::Status Put(const Segment& segment, const SegmentContent& content) const;
   absl::Status Put(const Checkpoint& checkpoint, const stelepb::ArchivedCheckpoint& manifest) const;
@@ -59,10 +61,6 @@ class Archive {
   // For objects of other kinds.
   absl::Status Write(const std::string& name, const Pieces& content, bool compresses) const;
   absl::StatusOr<std::string> Read(const std::string& name) const;
-
-  // Asks the archive's owner to check this object and to test a restore, if the location leaves
-  // notes. The reads above do so by themselves.
-  void Doubt(const std::string& name) const;
 
  private:
   absl::Status Damaged(const std::string& name) const;

@@ -7,7 +7,6 @@
 #include "src/base/status_macros.h"
 #include "src/raft/check.h"
 #include "src/storage/archive/archive_chain.h"
-#include "src/storage/archive/audit.h"
 #include "src/storage/archive/retention.h"
 
 namespace stele::archive {
@@ -97,6 +96,33 @@ absl::Status ArchiveMaintenance::DropUnreadable(const Archive& archive, Catalog*
   return status;
 }
 
+absl::Status ArchiveMaintenance::PublishPromise(const Archive& archive) {
+  if (progress_.promised_revision() == 0) return absl::OkStatus();
+  // `stele backup prune` raises the beginning too.
+  const Promise published = catalog_.Promised();
+  progress_.set_promised_revision(
+      std::max(progress_.promised_revision(), published.first_revision));
+  const Position last = {progress_.index(), progress_.newest_time_ms(),
+                         progress_.newest_revision()};
+  const Promise promise = {std::max(last, published.last), progress_.promised_revision()};
+  if (catalog_.promises.contains(promise)) return absl::OkStatus();
+  STELE_TRY(archive.Write(NameOf(promise), {}, /*compresses=*/false));
+  for (const Promise& former : std::exchange(catalog_.promises, {promise})) {
+    removals_.push_back(NameOf(former));
+  }
+  return absl::OkStatus();
+}
+
+void ArchiveMaintenance::WarnOfMissing(const Catalog& listed) const {
+  const std::set<std::string> names = listed.Names();
+  for (const std::string& name : catalog_.Names()) {
+    if (names.contains(name)) continue;
+    return source_.Warn(absl::StrCat(progress_.archive_id(), "/", name,
+                                     " has disappeared from the archive; look for a lifecycle rule "
+                                     "or a clean-up job that deletes there"));
+  }
+}
+
 absl::Status ArchiveMaintenance::QueueExpired(const Archive& archive, std::uint64_t proven,
                                               Catalog* listed) {
   const std::set<std::string> damaged(progress_.damaged().begin(), progress_.damaged().end());
@@ -106,12 +132,16 @@ absl::Status ArchiveMaintenance::QueueExpired(const Archive& archive, std::uint6
     listed->Add(name);
     still_damaged.push_back(name);
   }
+  const std::optional<Checkpoint> oldest = OldestNeeded(*listed, config_.keep_ms(), proven);
   absl::StatusOr<std::vector<std::string>> expired =
       Expire(archive, config_.keep_ms(), listed, damaged, proven);
   if (!expired.ok() && !absl::IsDataLoss(expired.status())) return expired.status();
   STELE_TRY(DropUnreadable(archive, listed));
   if (expired.ok()) {
     removals_.assign(expired->begin(), expired->end());
+    if (progress_.promised_revision() > 0 && oldest) {
+      progress_.set_promised_revision(std::max(progress_.promised_revision(), oldest->at.revision));
+    }
   } else {
     source_.Warn(absl::StrCat("nothing expires for now: ", expired.status().message()));
   }

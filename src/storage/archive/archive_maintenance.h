@@ -1,6 +1,6 @@
-// The uploader's work beside the log and the checkpoints: it uploads secrets, notes damage, and
-// removes what retention.h has found expired. It owns the queue of removals, whose order must stay
-// as it is, so that no checkpoint outlives its chunks.
+// The uploader's work beside the log and the checkpoints: it uploads secrets and the promise, notes
+// damage, and removes what retention.h has found expired. It owns the queue of removals, whose
+// order must stay as it is, so that no checkpoint outlives its chunks.
 #pragma once
 
 #include <cstdint>
@@ -31,12 +31,19 @@ class ArchiveMaintenance {
   absl::Status SealSecrets(const Archive& archive);
   void ForgetSealed() { sealed_.reset(); }
 
+  // Writes the promised range beside the archive, if it has changed.
+  // REQUIRES: a checkpoint and an unbroken log lead to the progress.
+  absl::Status PublishPromise(const Archive& archive);
+
+  // Names an object of the catalog that `listed` lacks, if there is one.
+  void WarnOfMissing(const Catalog& listed) const;
   // Returns whether any of the damage is new.
   bool NoteDamage(const ProofResult& result);
   // Takes the damaged objects and the broken checkpoints out of the catalog.
   absl::Status DropUnreadable(const Archive& archive, Catalog* catalog);
 
-  // Moves what has expired from `listed` to the removals. The checkpoint at `proven` was read back.
+  // Moves what has expired from `listed` to the removals, and takes it out of the promise. The
+  // checkpoint at `proven` was read back.
   absl::Status QueueExpired(const Archive& archive, std::uint64_t proven, Catalog* listed);
   void QueueRemoval(const std::string& name) { removals_.push_back(name); }
   void KeepChunks();

@@ -65,7 +65,7 @@ absl::Status OutsideError(const Point& point, std::int64_t wanted,
                                               ", and the next is ", Describe(next->first)));
   }
   if (point.kind == Point::Kind::kLatest) {
-    return absl::OutOfRangeError("the archive has a gap before its newest entries" + good);
+    return absl::OutOfRangeError("the archive lacks some of its newest entries" + good);
   }
   return absl::OutOfRangeError(Describe(point) + " is after the end of the archive" + good);
 }
@@ -80,6 +80,11 @@ std::string NameOf(const Checkpoint& checkpoint) {
 std::string NameOf(const Segment& segment) {
   return absl::StrFormat("%s%d-%d-%d", SegmentPrefix(segment.first_index), segment.last.index,
                          segment.last.time_ms, segment.last.revision);
+}
+
+std::string NameOf(const Promise& promise) {
+  return absl::StrFormat("%s%020d-%d-%d-%d", kPromiseFolder, promise.last.index,
+                         promise.last.time_ms, promise.last.revision, promise.first_revision);
 }
 
 std::string QuietName(const Position& position) {
@@ -126,15 +131,14 @@ void Catalog::Add(const std::string& name) {
   if (name == NameOf(checkpoint)) checkpoints.insert(checkpoint);
   if (name == NameOf(segment) && a <= b) segments.insert(segment);
   if (name == QuietName(checkpoint.at)) quiet.insert(checkpoint.at);
+  if (const Promise promise{checkpoint.at, d}; name == NameOf(promise)) promises.insert(promise);
 }
 
-bool Catalog::Has(const std::string& name) const {
-  Catalog one;
-  one.Add(name);
-  if (!one.checkpoints.empty()) return checkpoints.contains(*one.checkpoints.begin());
-  if (!one.segments.empty()) return segments.contains(*one.segments.begin());
-  if (!one.authorities.empty()) return authorities.contains(*one.authorities.begin());
-  return chunks.contains(name);
+std::set<std::string> Catalog::Names() const {
+  std::set<std::string> names = chunks;
+  for (const Checkpoint& checkpoint : checkpoints) names.insert(NameOf(checkpoint));
+  for (const Segment& segment : segments) names.insert(NameOf(segment));
+  return names;
 }
 
 bool Catalog::Remove(const std::string& name) {
@@ -170,13 +174,16 @@ std::vector<Interval> Catalog::Intervals() const {
   return intervals;
 }
 
-bool Catalog::HasGap() const {
-  const std::vector<Interval> intervals = Intervals();
-  return !intervals.empty() && intervals.front().last.index < Newest().index;
+Promise Catalog::Promised() const {
+  Promise promised;
+  for (const Promise& each : promises) {
+    promised = {each.last, std::max(promised.first_revision, each.first_revision)};
+  }
+  return promised;
 }
 
 Position Catalog::Newest() const {
-  Position newest;
+  Position newest = Promised().last;
   for (const Checkpoint& checkpoint : checkpoints) Raise(checkpoint.at, &newest);
   for (const Segment& segment : segments) Raise(segment.last, &newest);
   return newest;

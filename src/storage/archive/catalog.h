@@ -45,6 +45,17 @@ struct Interval {
   std::int64_t compact_revision = 0;  // history can be read from here on
 };
 
+// What the archive's owner has reported as restorable: the states from a revision up to `last`.
+struct Promise {
+  Position last;
+  std::int64_t first_revision = 0;  // 0: there is no promise
+
+  // NOLINTNEXTLINE(modernize-use-nullptr): a false finding for a defaulted <=>
+  friend auto operator<=>(const Promise&, const Promise&) = default;
+};
+
+inline constexpr char kPromiseFolder[] = "promise/";
+
 // A state that a user asks for.
 struct Point {
   enum class Kind : std::uint8_t { kLatest, kRevision, kTime, kIndex };
@@ -58,6 +69,7 @@ struct Point {
 // Names are relative to the archive's folder.
 std::string NameOf(const Checkpoint& checkpoint);
 std::string NameOf(const Segment& segment);
+std::string NameOf(const Promise& promise);
 // Says that nothing was written from the position's entry to its time.
 std::string QuietName(const Position& position);
 std::string AuthoritiesName(std::uint64_t index);
@@ -72,8 +84,8 @@ std::string Describe(const Point& point);
 struct Catalog {
   // Ignores a name that is not of this format.
   void Add(const std::string& name);
-  // Whether it has this checkpoint, chunk, segment or object of CAs.
-  bool Has(const std::string& name) const;
+  // Of the checkpoints, chunks and segments.
+  std::set<std::string> Names() const;
   // Returns whether the catalog had the object.
   bool Remove(const std::string& name);
 
@@ -81,9 +93,10 @@ struct Catalog {
   std::vector<Segment> SegmentsWith(std::uint64_t index) const;
   // Oldest first. Between two of them lies a gap.
   std::vector<Interval> Intervals() const;
-  // Whether entries are missing between the first checkpoint and the newest object.
-  bool HasGap() const;
-  // The greatest index and revision in any name, and the time of the last name that has one.
+  // Both ends of a promise only rise, so this has the greatest of each.
+  Promise Promised() const;
+  // The greatest index and revision in any name, also that of a promise, and the time of the last
+  // name that has one.
   Position Newest() const;
   // The checkpoints from which replay reaches the point, the closest first. OutOfRange names the
   // nearest points that can be restored.
@@ -93,6 +106,7 @@ struct Catalog {
   std::set<Segment> segments;
   std::set<std::string> chunks;  // their names
   std::set<Position> quiet;
+  std::set<Promise> promises;
   std::set<std::uint64_t> authorities;  // the indexes at which the CAs were sealed
 };
 

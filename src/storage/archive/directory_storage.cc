@@ -50,24 +50,11 @@ class DirectoryStorage final : public ObjectStorage {
       : root_(std::move(root)), data_dir_(std::move(data_dir)) {}
 
   absl::Status Put(const std::string& name, std::string_view bytes) override {
-    if (AreOnOneFileSystem(root_, data_dir_) &&
-        storage::AvailableBytes(root_) < kRoomForTheStore + bytes.size()) {
-      return absl::UnavailableError(absl::StrCat(
-          root_, " shares a disk with the store, which has less than 1 GiB free; make room"));
-    }
-    std::random_device random;
-    const std::string draft_name = absl::StrFormat("%s/%08x%08x", kDraftFolder, random(), random());
-    const std::string draft = PathOf(draft_name);
-    const std::string path = PathOf(name);
-    absl::Status status = MakeFolders(&fs_, root_, draft_name);
-    if (status.ok()) status = WriteDraft(draft, bytes);
-    // If the mount goes or returns at any time after the draft, this or the rename fails.
-    if (status.ok() && name != kMarkerName) status = CheckMounted();
-    if (status.ok()) status = MakeFolders(&fs_, root_, name);
-    if (status.ok()) status = fs_.Rename(draft, path);
-    if (status.ok()) return fs_.SyncDir(path.substr(0, path.rfind('/')) + "/.");
-    fs_.Remove(draft).IgnoreError();
-    return absl::UnavailableError(status.message());
+    return Store(name, bytes, /*replaces=*/true);
+  }
+
+  absl::Status PutIfAbsent(const std::string& name, std::string_view bytes) override {
+    return Store(name, bytes, /*replaces=*/false);
   }
 
   absl::StatusOr<std::string> Get(const std::string& name) override {
@@ -124,6 +111,30 @@ class DirectoryStorage final : public ObjectStorage {
 
  private:
   std::string PathOf(const std::string& name) const { return absl::StrCat(root_, "/", name); }
+
+  absl::Status Store(const std::string& name, std::string_view bytes, bool replaces) {
+    if (AreOnOneFileSystem(root_, data_dir_) &&
+        storage::AvailableBytes(root_) < kRoomForTheStore + bytes.size()) {
+      return absl::UnavailableError(absl::StrCat(
+          root_, " shares a disk with the store, which has less than 1 GiB free; make room"));
+    }
+    std::random_device random;
+    const std::string draft_name = absl::StrFormat("%s/%08x%08x", kDraftFolder, random(), random());
+    const std::string draft = PathOf(draft_name);
+    const std::string path = PathOf(name);
+    absl::Status status = MakeFolders(&fs_, root_, draft_name);
+    if (status.ok()) status = WriteDraft(draft, bytes);
+    // If the mount goes or returns at any time after the draft, this or the rename fails.
+    if (status.ok() && name != kMarkerName) status = CheckMounted();
+    if (status.ok()) status = MakeFolders(&fs_, root_, name);
+    // A link never replaces, also on NFS. Some file systems have no links.
+    const bool is_linked =
+        status.ok() && !replaces && (::link(draft.c_str(), path.c_str()) == 0 || errno == EEXIST);
+    if (status.ok()) status = is_linked ? fs_.Remove(draft) : fs_.Rename(draft, path);
+    if (status.ok()) return fs_.SyncDir(path.substr(0, path.rfind('/')) + "/.");
+    fs_.Remove(draft).IgnoreError();
+    return absl::UnavailableError(status.message());
+  }
 
   absl::Status CheckMounted() {
     absl::Status found = fs_.FileSize(PathOf(kMarkerName)).status();

@@ -32,6 +32,9 @@ std::string DescribeChoices(const Inventory& inventory) {
     }
     absl::StrAppend(&text, "  ", Describe(standing), ", ",
                     Describe(inventory.lineage.origins.at(id)));
+    if (const std::optional<std::uint64_t> shared = inventory.lineage.SplitIndex(id)) {
+      absl::StrAppend(&text, "; two copies of the cluster wrote it after index:", *shared);
+    }
   }
   return text;
 }
@@ -130,17 +133,26 @@ absl::StatusOr<ChosenArchive> Inventory::Choose(const std::string& id) const {
         "found no archive with a complete checkpoint; give the URL with which the backup was "
         "enabled");
   }
+  std::erase_if(families, [this](const std::string& family) {
+    const std::vector<std::string> last = Candidates(family);
+    return !last.empty() && std::ranges::all_of(last, [this](const std::string& each) {
+      return lineage.names.contains(DepartureName(each));
+    });
+  });
   std::vector<std::string> ids = {id};
   if (id.empty() && families.size() == 1) ids = Candidates(*families.begin());
-  if (ids.size() == 1 && IsRestorable(ids[0])) {
+  if (ids.size() == 1 && IsRestorable(ids[0]) && !(id.empty() && lineage.SplitIndex(ids[0]))) {
     absl::StatusOr<Archive> archive = Archive(location, ids[0]);
     if (!id.empty()) archive = WithFittingKey(*archive);
     if (!archive.ok()) return archive.status();
     return ChosenArchive{*std::move(archive), catalogs.at(ids[0])};
   }
-  return absl::FailedPreconditionError(absl::StrCat(
-      id.empty() ? "the URL has the archives of several clusters" : "the URL has no archive ",
-      text::Printable(id), "; choose one with --archive-id:", DescribeChoices(*this)));
+  std::string reason = families.empty()
+                           ? "the backup has moved to another URL, which has newer data"
+                           : "several clusters have used the URL";
+  if (!id.empty()) reason = "the URL has no archive " + text::Printable(id);
+  return absl::FailedPreconditionError(
+      absl::StrCat(reason, "; choose an archive with --archive-id:", DescribeChoices(*this)));
 }
 
 std::int64_t Inventory::NewestRevision() const {

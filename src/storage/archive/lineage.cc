@@ -39,8 +39,11 @@ void JudgeFamily(const Lineage& lineage, const std::vector<Origin>& family,
     heads.insert(origin.id());
   }
   for (const std::string& id : copies) (*standings)[id] = Standing::kCopy;
+  const auto has_left = [&](const auto& id) { return lineage.names.contains(DepartureName(id)); };
+  if (std::ranges::all_of(heads, has_left)) return;
   for (const std::string& id : heads) {
-    (*standings)[id] = heads.size() == 1 ? Standing::kProduction : Standing::kDisputed;
+    const bool is_clear = heads.size() == 1 && !lineage.SplitIndex(id);
+    (*standings)[id] = is_clear ? Standing::kProduction : Standing::kDisputed;
   }
 }
 
@@ -57,6 +60,10 @@ std::string NameOf(const Origin& origin) {
 std::string NameOf(Objection objection, const std::string& against, const std::string& by) {
   return absl::StrCat(kLineageFolder, against,
                       objection == Objection::kOutlived ? "-outlived-" : "-disputed-", by);
+}
+
+std::string SplitName(const std::string& id, std::uint64_t index) {
+  return absl::StrFormat("%s%s-split-%020d", kLineageFolder, id, index);
 }
 
 const char* Describe(Standing standing) {
@@ -133,6 +140,16 @@ std::map<std::string, Standing> Lineage::Standings() const {
     if (!standings.contains(id)) JudgeFamily(*this, Family(origin.family()), &standings);
   }
   return standings;
+}
+
+std::optional<std::uint64_t> Lineage::SplitIndex(const std::string& id) const {
+  const auto first = names.lower_bound(SplitName(id, 0));
+  std::uint64_t index = 0;
+  if (first == names.end() || !absl::SimpleAtoi(first->substr(first->rfind('-') + 1), &index) ||
+      *first != SplitName(id, index)) {
+    return std::nullopt;
+  }
+  return index;
 }
 
 std::vector<Origin> Lineage::Ancestry(const std::string& id) const {

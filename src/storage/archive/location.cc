@@ -148,7 +148,6 @@ std::string ArgumentsOf(const stelepb::BackupConfig& config) {
 absl::StatusOr<Location> OpenLocation(stelepb::BackupConfig config, const Access& access) {
   STELE_TRY(Normalize(&config));
   Location location;
-  location.on_note = access.on_note;
   location.arguments = ArgumentsOf(config);
   if (!config.key_file().empty()) {
     STELE_TRY_ASSIGN(ArchiveKey key, ArchiveKey::Read(config.key_file()));

@@ -30,9 +30,6 @@ std::string DirectoryOf(const stelepb::BackupConfig& config);
 // The URL and the flags with which `stele backup` reaches it, quoted for the shell.
 std::string ArgumentsOf(const stelepb::BackupConfig& config);
 
-// Hears whether a note of damage could be left (damage_note.h). Any thread may call it.
-using NoteListener = std::function<void(const absl::Status&)>;
-
 struct Access {
   int attempts = 1;
   std::function<bool()> is_cancelled = [] { return false; };
@@ -43,15 +40,12 @@ struct Access {
   bool trusts_credentials_file = false;
   // If set, it is called after `attempts`, and a server that has answered before gets five minutes.
   std::function<void(const absl::Status&)> on_outage = {};
-  // If set, a read that meets damage leaves a note for the archive's owner.
-  NoteListener on_note = {};
 };
 
 // One URL. It holds an archive for each cluster that uses it.
 struct Location {
   std::shared_ptr<ObjectStorage> storage;
   std::optional<ArchiveKey> key;
-  NoteListener on_note = {};
   std::string arguments = {};  // from ArgumentsOf
 };
 

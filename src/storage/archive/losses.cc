@@ -1,41 +1,80 @@
 #include "src/storage/archive/losses.h"
 
 #include <algorithm>
+#include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 
 namespace stele::archive {
 
-std::vector<stelepb::ArchiveLoss> FindLosses(const Interval& wanted,
-                                             const std::vector<Interval>& restorable,
-                                             std::int64_t since_ms) {
-  std::vector<stelepb::ArchiveLoss> losses;
-  std::int64_t next = wanted.first.revision;
-  const auto lose_up_to = [&](std::int64_t revision, std::int64_t time_ms) {
-    const std::int64_t last = std::min(revision, wanted.last.revision);
-    if (last < next || time_ms <= since_ms) return;
-    losses.emplace_back().set_first_revision(next);
-    losses.back().set_last_revision(last);
-  };
-  for (const Interval& interval : restorable) {
-    lose_up_to(interval.first.revision - 1, interval.first.time_ms);
-    next = interval.last.revision + 1;
+Loss MakeLoss(const std::string& archive_id, std::int64_t first, std::int64_t last) {
+  Loss loss;
+  loss.set_archive_id(archive_id);
+  loss.set_first_revision(first);
+  loss.set_last_revision(last);
+  return loss;
+}
+
+std::vector<Loss> Without(std::vector<Loss> losses, const std::vector<Loss>& others) {
+  for (const Loss& other : others) {
+    for (const Loss& loss : std::exchange(losses, {})) {
+      const std::string& id = loss.archive_id();
+      const std::int64_t first = loss.first_revision();
+      const std::int64_t last = loss.last_revision();
+      if (id != other.archive_id() ||
+          std::max(first, other.first_revision()) > std::min(last, other.last_revision())) {
+        losses.push_back(loss);
+        continue;
+      }
+      if (first < other.first_revision()) {
+        losses.push_back(MakeLoss(id, first, other.first_revision() - 1));
+      }
+      if (last > other.last_revision()) {
+        losses.push_back(MakeLoss(id, other.last_revision() + 1, last));
+      }
+    }
   }
-  lose_up_to(wanted.last.revision, wanted.last.time_ms);
   return losses;
 }
 
-std::string LossProblem(const stelepb::BackupConfig& config, const stelepb::ArchiveProof& proof) {
-  std::vector<std::string> ranges;
-  for (const stelepb::ArchiveLoss& loss : proof.losses()) {
-    if (std::ranges::contains(config.accepted_losses(), loss.first_revision())) continue;
-    ranges.push_back(absl::StrCat(loss.first_revision(), " to ", loss.last_revision(),
-                                  " of archive ", loss.archive_id()));
+std::string AcceptanceName(const Loss& loss) {
+  return absl::StrCat(kLineageFolder, loss.archive_id(), "-accepted-", loss.first_revision(), "-",
+                      loss.last_revision());
+}
+
+std::vector<Loss> AcceptedLosses(const Lineage& lineage) {
+  std::vector<Loss> accepted;
+  for (const std::string& name : lineage.names) {
+    const std::vector<std::string> words =
+        absl::StrSplit(absl::StripPrefix(name, kLineageFolder), '-');
+    std::int64_t first = 0;
+    std::int64_t last = 0;
+    if (words.size() == 4 && words[1] == "accepted" && absl::SimpleAtoi(words[2], &first) &&
+        absl::SimpleAtoi(words[3], &last)) {
+      accepted.push_back(MakeLoss(words[0], first, last));
+    }
   }
-  if (ranges.empty()) return "";
-  return absl::StrCat("the newest state can be restored, but not revisions ",
-                      absl::StrJoin(ranges, ", "),
+  return accepted;
+}
+
+std::string Describe(const std::vector<Loss>& losses) {
+  std::string text;
+  for (const Loss& loss : losses) {
+    absl::StrAppend(&text, text.empty() ? "revisions " : ", ", loss.first_revision(), " to ",
+                    loss.last_revision(), " of archive ", loss.archive_id());
+  }
+  return text;
+}
+
+std::string LossProblem(const stelepb::BackupConfig& config, const stelepb::ArchiveProof& proof) {
+  const std::vector<Loss> losses =
+      Without({proof.losses().begin(), proof.losses().end()},
+              {config.accepted_losses().begin(), config.accepted_losses().end()});
+  if (losses.empty()) return "";
+  return absl::StrCat("the newest state can be restored, but not ", Describe(losses),
                       "; check the storage, unless a leader failed just after members had joined. "
                       "Then run `stele backup enable URL --accept-loss`");
 }

@@ -1,4 +1,4 @@
-// The parts of the retained history that cannot be restored. Pure.
+// Promised revisions minus restorable ones, and what the operator has accepted of that. Pure.
 #pragma once
 
 #include <cstdint>
@@ -6,14 +6,23 @@
 #include <vector>
 
 #include "proto/archive.pb.h"
-#include "src/storage/archive/catalog.h"
+#include "src/storage/archive/lineage.h"
 
 namespace stele::archive {
 
-// The revisions of `wanted` that `restorable` lacks, except those from before `since_ms`.
-std::vector<stelepb::ArchiveLoss> FindLosses(const Interval& wanted,
-                                             const std::vector<Interval>& restorable,
-                                             std::int64_t since_ms);
+using Loss = stelepb::ArchiveLoss;
+
+Loss MakeLoss(const std::string& archive_id, std::int64_t first, std::int64_t last);
+
+// The parts of `losses` that none of `others` covers.
+std::vector<Loss> Without(std::vector<Loss> losses, const std::vector<Loss>& others);
+
+// The object which says that an archive no longer promises these revisions.
+std::string AcceptanceName(const Loss& loss);
+std::vector<Loss> AcceptedLosses(const Lineage& lineage);
+
+// Such as "revisions 3 to 7 of archive 0123456789abcdef".
+std::string Describe(const std::vector<Loss>& losses);
 
 // Names the losses that the operator has not accepted. Empty if there are none.
 std::string LossProblem(const stelepb::BackupConfig& config, const stelepb::ArchiveProof& proof);

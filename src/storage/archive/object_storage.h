@@ -25,6 +25,9 @@ class ObjectStorage {
 
   // Durable when it returns. A failure leaves the whole object or none.
   virtual absl::Status Put(const std::string& name, std::string_view bytes) = 0;
+  // The same, but an object that exists stays as it is, and that is no error. A storage without
+  // conditional writes replaces it.
+  virtual absl::Status PutIfAbsent(const std::string& name, std::string_view bytes) = 0;
   // NotFound if there is no such object.
   virtual absl::StatusOr<std::string> Get(const std::string& name) = 0;
   // All names that begin with `prefix`, sorted.

@@ -1,5 +1,5 @@
-// The periodic test of an archive, which the code calls a *proof*. It restores the newest state,
-// and reads a part of the older objects of the archive and its ancestors.
+// The leader's periodic test of its archive, which the code calls a *proof*. It restores the newest
+// state, and turns what the checker (checker.h) finds into the cluster's record.
 #pragma once
 
 #include <cstdint>
@@ -7,34 +7,29 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "src/storage/archive/replay.h"
+#include "src/storage/archive/checker.h"
 
 namespace stele::archive {
 
-// An archive with more damaged objects is left for a new one.
-inline constexpr int kDamagedObjectsMax = 32;
-
 std::int64_t ProofPeriodMs(const stelepb::BackupConfig& config);
-
-// The object's size. DataLoss only if two reads fail while the storage is there.
-absl::StatusOr<std::int64_t> TestObject(const Archive& archive, const std::string& name,
-                                        const ReplayOptions& options);
 
 struct ProofResult {
   std::string archive_id;
   stelepb::ArchiveProof proof;
   std::vector<std::string> damaged = {};
-  std::int64_t began_ms = 0;  // by UploadSource::ElapsedMs
+  bool is_listing = false;       // only the losses of `proof` are new
+  bool needs_relisting = false;  // the archive lacks something that the record counts on
 };
 
 struct ProofRequest {
-  stelepb::BackupProgress progress;  // what the cluster reports as restorable
+  stelepb::BackupConfig config;
   std::uint64_t config_version = 0;
+  stelepb::BackupProgress progress;  // what the cluster reports as restorable
   std::int64_t now_ms = 0;
+  bool only_lists = false;
   server::Disk* disk = nullptr;  // null if there is no room: the objects are then only read
   std::string dir;               // the caller removes it
   ReplayOptions options;
-  std::int64_t keep_ms = 0;
 };
 
 // Reads one object at a time, on the calling thread. Damage is a result. An error means that the

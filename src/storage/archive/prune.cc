@@ -40,7 +40,12 @@ absl::StatusOr<PrunePlan> PlanExpiry(const ChosenArchive& from, std::int64_t kee
                 [&named](const std::string& chunk) { return !named.contains(chunk); });
   STELE_TRY_ASSIGN(std::vector<std::string> names, Expire(from.archive, keep_ms, &catalog));
   for (std::string& name : names) name = absl::StrCat(from.archive.id(), "/", name);
-  return PrunePlan{names, from.archive.id(), *catalog.checkpoints.begin()};
+  PrunePlan plan{names, from.archive.id(), *catalog.checkpoints.begin()};
+  const Promise promised = catalog.Promised();
+  if (promised.first_revision > 0 && promised.first_revision < plan.kept_checkpoint.at.revision) {
+    plan.promise = {promised.last, plan.kept_checkpoint.at.revision};
+  }
+  return plan;
 }
 
 }  // namespace stele::archive

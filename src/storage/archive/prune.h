@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,8 @@ struct PrunePlan {
   // The caller restores these first, because what stays depends on them.
   std::string kept_archive_id;
   Checkpoint kept_checkpoint;
+  // The caller writes this first, if the archive has promised a part of what goes.
+  std::optional<Promise> promise = {};
 };
 
 // A whole archive. Refuses one that a restore would take or could have to choose.

@@ -113,7 +113,6 @@ absl::Status Replay::Load(server::Disk* disk, const std::string& dir) {
   engine_ = *std::move(engine);
   STELE_TRY_ASSIGN(store_, storage::StateMachine::Open(engine_.get(), options_.store));
   if (position() != start_.at || View()->digest() != FromProto(manifest.digest())) {
-    archive_.Doubt(NameOf(start_));
     return absl::DataLossError(NameOf(start_) + " does not hold the state that it names");
   }
   ++digests_compared_;
@@ -204,7 +203,6 @@ absl::StatusOr<bool> Replay::Apply(const SegmentContent& content, const Point& p
   }
   if (content.digest) {
     if (View()->digest() != *content.digest) {
-      archive_.Doubt(NameOf(start_));
       return absl::DataLossError(absl::StrCat("the state after entry ", position().index,
                                               " differs from the one that the cluster had"));
     }

@@ -33,7 +33,10 @@ stelepb::BackupConfig LastingConfig(const storage::ReadView& view) {
   auto config = SettingOf<stelepb::BackupConfig>(view, kConfigSetting);
   config.clear_checkpoint_index();
   config.clear_takes_over_from();
-  config.clear_unencrypted_cluster_id();
+  config.clear_takes_over_cluster_id();
+  config.clear_confirmed_cluster_id();
+  config.clear_accepted_losses();
+  config.clear_reported_damage();
   return config;
 }
 
@@ -168,11 +171,6 @@ absl::StatusOr<RestoredPoint> RestoreArchive(const Inventory& inventory, Archive
                                              const ReplayOptions& options) {
   const absl::StatusOr<ReplayPlan> plan =
       line->Plan(choices.point, ArchiveChain::Purpose::kRestore);
-  const Catalog& catalog = line->newest().catalog;
-  // A gap shows in the names alone, so no read has met it.
-  if (absl::IsOutOfRange(plan.status()) && catalog.HasGap()) {
-    line->newest().archive.Doubt(NameOf(*catalog.checkpoints.rbegin()));
-  }
   if (!plan.ok()) return plan.status();
   const ChosenArchive& from = *plan->from;
   absl::StatusOr<std::optional<SealedAuthorities>> sealed = std::nullopt;
@@ -206,14 +204,8 @@ absl::StatusOr<RestoredPoint> RestoreArchive(const Inventory& inventory, Archive
     }
     if (!status.ok()) return status;
     const std::int64_t revision = restored.position.revision;
-    // Rounding gives all members the same result, also if the old cluster still adds to the
-    // archive.
-    const std::int64_t newest = std::max(revision, inventory.NewestRevision());
     const storage::RevisionJump jump =
-        choices.bumps
-            ? storage::RevisionJump{(newest / kRevisionBump + 2) * kRevisionBump - revision, true}
-            : request.jump;
-    restored.new_revision = revision + jump.by;
+        request.raises ? storage::JumpAbove(revision, inventory.NewestRevision()) : request.jump;
     return server::FilledStore{
         absl::StrCat(from.archive.id(), "@", restored.position.index, variant, users), revision,
         jump};

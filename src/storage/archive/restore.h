@@ -11,14 +11,8 @@
 
 namespace stele::archive {
 
-// Kubernetes' advice for a restore.
-inline constexpr std::int64_t kRevisionBump = 1'000'000'000;
-
 struct RestoreChoices {
   Point point;
-  // The revision moves far past the newest at the URL and is marked compacted, in place of the
-  // request's jump.
-  bool bumps = true;
   // Not empty for a drill: the URL, to which the restored cluster must not write.
   std::string drill_url = {};
   bool wants_cas = true;
@@ -29,7 +23,6 @@ struct RestoredPoint {
   server::RestoredMember member;
   std::string archive_id;  // the chosen one, or an ancestor
   Position position;
-  std::int64_t new_revision = 0;
   bool had_managed_tls = false;
   bool has_cas = false;
   std::string backup_note;  // for the operator, unless the backup goes on as it did at the point

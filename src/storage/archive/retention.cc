@@ -74,6 +74,10 @@ absl::StatusOr<std::vector<std::string>> Expire(const Archive& archive, std::int
   expire(
       catalog->quiet, [&](const Position& each) { return each.index < oldest->at.index; },
       QuietName);
+  if (const Promise promised = catalog->Promised(); catalog->promises.contains(promised)) {
+    expire(
+        catalog->promises, [&](const Promise& each) { return each != promised; }, name_of);
+  }
   STELE_CHECK(catalog->Newest().index == newest && *catalog->checkpoints.begin() == *oldest);
   return names;
 }

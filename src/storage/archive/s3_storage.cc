@@ -72,6 +72,7 @@ struct S3Request {
   std::string key;
   std::string query = {};  // encoded and sorted by name
   std::string_view body = {};
+  bool is_conditional = false;  // on the absence of the object
 };
 
 class S3Storage final : public ObjectStorage {
@@ -80,6 +81,14 @@ class S3Storage final : public ObjectStorage {
 
   absl::Status Put(const std::string& name, std::string_view bytes) override {
     return Send({.method = "PUT", .key = options_.prefix + name, .body = bytes}).status();
+  }
+
+  absl::Status PutIfAbsent(const std::string& name, std::string_view bytes) override {
+    const S3Request request = {
+        .method = "PUT", .key = options_.prefix + name, .body = bytes, .is_conditional = true};
+    const absl::Status status = Send(request).status();
+    if (absl::IsUnimplemented(status)) return Put(name, bytes);
+    return absl::IsAlreadyExists(status) ? absl::OkStatus() : status;
   }
 
   absl::StatusOr<std::string> Get(const std::string& name) override {
@@ -180,6 +189,7 @@ class S3Storage final : public ObjectStorage {
         absl::StrCat(is_in_host ? "" : "/" + options_.bucket, "/", UriEncoded(request.key, true));
     RequestToSign plain{request.method, path, request.query, {{"host", host}}, request.body};
     if (!request.body.empty()) AddUploadHeaders(&plain);
+    if (request.is_conditional) plain.headers["if-none-match"] = "*";
     return {
         .url = absl::StrCat(scheme, host, path, request.query.empty() ? "" : "?", request.query),
         .headers = SignedHeaders(std::move(plain), keys, region, absl::Now())};
@@ -224,16 +234,19 @@ class S3Storage final : public ObjectStorage {
     if (result != CURLE_OK) return absl::UnavailableError(what + detail);
     if (status / 100 == 2) return body;
     const std::string code = S3ErrorCode(body);
-    absl::Status refusal(OnRefusal(status, code),
+    absl::Status refusal(OnRefusal(request, status, code),
                          absl::StrCat(what, "HTTP ", status, code.empty() ? "" : " ", code,
                                       MessageOf(body, keys), AdviceFor(code, status)));
     if (status == 403 && code == "AccessDenied") refusal.SetPayload(kAccessDeniedPayload, {});
     return refusal;
   }
 
-  absl::StatusCode OnRefusal(std::int64_t status, const std::string& code) {
+  absl::StatusCode OnRefusal(const S3Request& request, std::int64_t status,
+                             const std::string& code) {
     if (code == "NoSuchKey") return absl::StatusCode::kNotFound;
     if (code == "InvalidObjectState") return absl::StatusCode::kDataLoss;
+    if (status == 412) return absl::StatusCode::kAlreadyExists;
+    if (status == 501 && request.is_conditional) return absl::StatusCode::kUnimplemented;
     const bool is_wrong_region = status == 301 || code == "AuthorizationHeaderMalformed";
     const bool has_new_keys =
         (status == 400 || status == 403) && code != "AccessDenied" && credentials_.Forget();
@@ -241,7 +254,7 @@ class S3Storage final : public ObjectStorage {
     const bool may_pass =
         status >= 500 || status == 429 || status == 408 || status == 307 ||
         (status == 404 && code.empty()) || code == "RequestTimeout" || code == "OperationAborted" ||
-        (has_new_keys && code == "ExpiredToken") ||
+        code == "ConditionalRequestConflict" || (has_new_keys && code == "ExpiredToken") ||
         (is_wrong_region && options_.is_region_guessed && !uses_default_region_.exchange(true));
     return may_pass ? absl::StatusCode::kUnavailable : absl::StatusCode::kFailedPrecondition;
   }

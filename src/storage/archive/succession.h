@@ -1,4 +1,5 @@
-// Where a cluster's backup went on after an archive.
+// Which cluster may begin an archive at a URL, and where a backup went on after an archive
+// (docs/internals/archive.md).
 #pragma once
 
 #include <cstdint>
@@ -10,9 +11,6 @@ namespace stele::archive {
 
 // Of an archive of release 0.3.0 that --take-over has superseded. It may be another cluster's.
 inline constexpr int kUnrelatedGeneration = -1;
-
-// The object which says that the owner of archive `id` has changed to another URL.
-inline std::string DepartureName(const std::string& id) { return kLineageFolder + id + "-left"; }
 
 // The archive with the newest CAs and backup settings for a restore of archive `id`.
 std::string LastSuccessor(const Inventory& inventory, const std::string& id);
@@ -28,18 +26,27 @@ struct PublishedSettings {
 std::string NameOf(const PublishedSettings& settings, const std::string& id);
 PublishedSettings NewestSettings(const Lineage& lineage, const std::string& id);
 
-// The ID of the last archive of the family before `origin` that is no copy and has objects, or "".
-std::string PredecessorOf(const Lineage& lineage, const Origin& origin);
+// A cluster that wants to upload with `config`. Its methods are pure, except for the last one.
+// Each refusal is FailedPrecondition, and says what to type.
+struct Applicant {
+  // The record came with the data of another cluster, by a restore or --force-new-cluster.
+  bool IsRestored() const;
+  // The operator has declared this very cluster production, and it has yet to begin its archive.
+  bool TakesOver() const;
 
-// FailedPrecondition if a new archive would use a URL, a key or a consent that was withdrawn.
-// What differs between `config` and `before` is the operator's own choice.
-absl::Status CheckSettingsAreCurrent(const Location& location, const Lineage& lineage,
-                                     const Origin& origin, const stelepb::BackupConfig& config,
-                                     const stelepb::BackupProgress& before);
+  // Refuses a cluster that was restored, or that has stopped its uploads to this URL.
+  absl::Status CheckRecord() const;
+  // For a new archive: refuses a URL that has others, unless the cluster's own is production's.
+  absl::Status CheckUrl(const Lineage& lineage) const;
+  // Refuses a take-over that would undo a later choice of the operator's, or give up writes that
+  // the archive has, unless that was confirmed. `forced_index` is as in DataOrigin.
+  absl::Status CheckTakeOver(const Location& location, const Lineage& lineage,
+                             std::uint64_t forced_index) const;
 
-// For a cluster that comes from another URL: whether it has everything that production's archive
-// at this one has.
-absl::StatusOr<bool> HasAllOfProduction(const Location& location, const Lineage& lineage,
-                                        const stelepb::BackupProgress& progress);
+  const stelepb::BackupConfig& config;
+  const stelepb::BackupProgress& progress;
+  std::uint64_t history_id = 0;
+  std::uint64_t cluster_id = 0;
+};
 
 }  // namespace stele::archive

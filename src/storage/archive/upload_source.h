@@ -18,7 +18,8 @@ class UploadSource {
     Position position;
     storage::StateDigest digest;
     std::uint64_t history_id = 0;
-    bool is_finalized = false;
+    bool may_stretch_key = false;  // the cluster is finalized for archive format 2
+    bool may_promise = false;      // and for the promised range
     // The newest change has no time in the store, or one in the future.
     bool has_wrong_time = false;
     std::optional<std::int64_t> confirmed_ms = {};  // of a following cluster (source_time.h)
@@ -46,6 +47,8 @@ class UploadSource {
   virtual absl::Status Record(const stelepb::BackupProgress& progress) = 0;
   // From PackAuthorities; empty without managed TLS.
   virtual std::string Authorities() = 0;
+  // Another URL than the uploader's. Its requests give up a few seconds after this call.
+  virtual absl::StatusOr<Location> OpenBriefly(const stelepb::BackupConfig& config) = 0;
   virtual void Warn(const std::string& text) = 0;
 };
 
@@ -53,22 +56,10 @@ class UploadSource {
 struct UploadProcess {
   stelepb::ArchiveWriter self;  // without tokens
   std::uint64_t cluster_id = 0;
-  bool is_forced = false;    // the cluster began with --force-new-cluster
-  bool is_drill = false;     // it was restored with --drill
-  bool has_moved = false;    // its files were moved or copied since the last upload it saw
-  bool may_be_copy = false;  // it has claimed an archive without knowing whether they were
-  // The survivor's last entry, if the cluster was forced and that is known.
-  std::uint64_t forced_index = 0;
-  // Of the last claim that it began.
-  std::string own_token;
-  // The run of the owner that was its last leader; empty if that leader was no owner.
-  std::string followed_run;
-  // When it last saw the URL as the owner, by ElapsedMs.
-  std::optional<std::int64_t> watched_ms;
+  bool is_drill = false;   // the cluster was restored with --drill
+  bool has_moved = false;  // its files were moved or copied since the last upload it saw
   // Keys that the cluster has used, which a new archive may need for its parent.
   std::vector<ArchiveKey> keys;
-  // The last archive at whose URL it has recorded that the cluster left.
-  std::string departed_from;
 };
 
 }  // namespace stele::archive

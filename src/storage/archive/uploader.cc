@@ -7,7 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "src/base/status_macros.h"
 #include "src/raft/check.h"
-#include "src/storage/archive/former_archive.h"
 #include "src/storage/archive/retention.h"
 #include "src/storage/archive/time_search.h"
 
@@ -22,7 +21,7 @@ constexpr std::int64_t kCheckpointPeriodMaxMs = std::int64_t{24} * 3600 * 1000;
 // A local checkpoint keeps the store's old files from being deleted.
 constexpr std::int64_t kStuckCheckpointMs = 60'000;
 constexpr std::size_t kIdleEntriesMax = 1000;
-constexpr std::uint64_t kAuditsPerRead = 5;
+constexpr std::int64_t kSealPeriodMs = 1000;
 constexpr std::int64_t kQuietPeriodMs = 60'000;
 
 // Whether a restored cluster is the same without the entry.
@@ -34,6 +33,14 @@ bool IsIdle(const raft::Entry& entry) {
          command.ParseFromArray(data.data(), static_cast<int>(data.size())) &&
          (command.has_state_check() || command.has_member_attributes() ||
           command.setting().name() == kProgressSetting);
+}
+
+// Without the requests, which would change the progress record each time.
+stelepb::BackupConfig AccessOf(stelepb::BackupConfig config) {
+  config.clear_checkpoint_index();
+  config.clear_accepted_losses();
+  config.clear_reported_damage();
+  return config;
 }
 
 absl::StatusOr<bool> AndMore(const absl::Status& status) {
@@ -49,14 +56,14 @@ bool IsCurrent(const stelepb::BackupProgress& progress, const stelepb::BackupCon
          progress.url() == config.url() && progress.key_id() == config.key_id();
 }
 
-Uploader::Uploader(UploadSource* source, UploadProcess* process, Location location,
+Uploader::Uploader(UploadSource* source, const UploadProcess* process, Location location,
                    Settings settings)
     : source_(*source),
       process_(*process),
       location_(std::move(location)),
       config_(std::move(settings.config)),
       progress_(std::move(settings.progress)),
-      recorded_(progress_.SerializeAsString()),
+      recorded_(progress_),
       restored_(std::move(settings.restored)),
       ownership_(
           {source, process, &location_, &config_, &progress_, [this] { return Replicate(); }}) {}
@@ -68,7 +75,6 @@ absl::StatusOr<bool> Uploader::Step(bool hurries) {
     if (*more) failing_since_ms_ = 0;
     return more;
   }
-  StayAwake();
   if (failing_since_ms_ == 0) failing_since_ms_ = now;
   if (std::abs(now - failing_since_ms_) >= kStuckCheckpointMs) {
     upload_.reset();
@@ -78,18 +84,20 @@ absl::StatusOr<bool> Uploader::Step(bool hurries) {
 }
 
 absl::StatusOr<bool> Uploader::Work(bool hurries) {
+  if (is_stopped()) return false;
   // Nothing is written under an ID or a token that the cluster does not know.
   STELE_TRY(Replicate());
-  if (!archive_ || hurries || upload_ != nullptr || proof_ || suspects_.HasWork()) StayAwake();
   if (!archive_) return Acquire();
-  if (hurries) defend_at_ms_ = 0;  // so that the last revocations are sealed too
+  if (hurries) seal_at_ms_ = 0;  // so that the last revocations are sealed too
   if (absl::Status guarded = Guard(); !guarded.ok() || !archive_) return AndMore(guarded);
   if (needs_checkpoint_) return AndMore(upkeep_.NoteCheckpoint(BeginCheckpoint()));
   // The upload itself takes a part of the interval.
   const bool is_due = std::abs(source_.NowMs() - cut_ms_) >= config_.interval_ms() * 4 / 5;
   if (hurries || has_backlog_ || is_due || source_.BytesAfter(progress_.index()) >= kSegmentBytes) {
     STELE_TRY_ASSIGN(has_backlog_, UploadLog());
+    if (!archive_) return true;
     STELE_TRY(Record());
+    if (!archive_) return true;
     if (!has_backlog_) STELE_TRY(MarkQuiet(hurries));
     if (hurries || needs_checkpoint_) return has_backlog_;
   }
@@ -98,15 +106,9 @@ absl::StatusOr<bool> Uploader::Work(bool hurries) {
 
 absl::StatusOr<bool> Uploader::Maintain() {
   STELE_CHECK(archive_);
-  if (proof_) {
-    suspects_.NoteProof(proof_->began_ms);
-    return AndMore(TakeProof(*std::exchange(proof_, std::nullopt)));
-  }
-  if (suspects_.HasWork()) return AndMore(ExamineSuspect());
+  if (proof_) return AndMore(TakeProof(*std::exchange(proof_, std::nullopt)));
   if (upload_ != nullptr) return AndMore(upkeep_.NoteCheckpoint(ContinueCheckpoint()));
   if (!is_connected_) return AndMore(upkeep_.NoteCheckpoint(BeginCheckpoint()));
-  const std::int64_t audit_ms = std::max(config_.interval_ms(), IsResting() ? pace_.round_ms : 0);
-  if (std::abs(source_.NowMs() - audited_ms_) >= audit_ms) return AndMore(AuditPart());
   if (may_expire_) return AndMore(PlanRemovals());
   if (upkeep_.IsRemovalDue()) return AndMore(upkeep_.RemoveNext(*archive_));
   return IsCheckpointDue() ? AndMore(upkeep_.NoteCheckpoint(BeginCheckpoint())) : has_backlog_;
@@ -114,17 +116,23 @@ absl::StatusOr<bool> Uploader::Maintain() {
 
 absl::StatusOr<bool> Uploader::Acquire() {
   STELE_TRY_ASSIGN(const UploadSource::State state, source_.Confirm());
-  if (!IsCurrent(progress_, config_, state.history_id)) {
-    return AndMore(BeginArchive(
-        CauseOfNewArchive(progress_, state.history_id, restored_.has_value(), process_.is_forced)));
+  const Applicant applicant = {config_, progress_, state.history_id, process_.cluster_id};
+  const bool is_current = IsCurrent(progress_, config_, state.history_id);
+  if (is_current && covered_ms_ == 0) {
+    covered_ms_ = std::min(progress_.newest_time_ms(), source_.NowMs());
   }
-  if (covered_ms_ == 0) covered_ms_ = std::min(progress_.newest_time_ms(), source_.NowMs());
-  if (config_.takes_over_from() == progress_.archive_id()) {
-    return AndMore(BeginArchive(Origin::TAKEN_OVER));
+  if (absl::Status refusal = applicant.CheckRecord(); !refusal.ok()) {
+    if (!applicant.IsRestored() && progress_.stop() == stelepb::BackupProgress::SPLIT) {
+      // This stops the other writer, and keeps a restore from choosing between the two.
+      STELE_TRY(ownership_.Publish(SplitName(progress_.archive_id(), progress_.index())));
+    }
+    refusal_ = std::move(refusal);
+    return false;
   }
+  if (!is_current || applicant.TakesOver()) return AndMore(Succeed(applicant));
   if (!ownership_.IsOwner()) {
-    STELE_TRY_ASSIGN(const Ownership::Fork fork, ownership_.Claim());
-    return fork ? AndMore(BeginArchive(*fork)) : ownership_.IsOwner();
+    STELE_TRY_ASSIGN(const Ownership::Stop reason, ownership_.Claim());
+    return AndMore(Stop(reason));
   }
   if (!progress_.has_origin()) {  // release 0.3.0 began the archive
     Origin& origin = *progress_.mutable_origin();
@@ -133,20 +141,66 @@ absl::StatusOr<bool> Uploader::Acquire() {
     origin.set_owner(process_.cluster_id);
     origin.set_is_encrypted(location_.key.has_value());
   }
+  // Release 0.7.0 recorded no access, and accepted a loss by its first revision.
+  for (const Loss& loss : progress_.proof().losses()) {
+    if (!progress_.has_access() &&
+        std::ranges::contains(config_.unpromised_revisions(), loss.first_revision())) {
+      STELE_TRY(ownership_.Publish(AcceptanceName(loss)));
+    }
+  }
   progress_.set_key_file(config_.key_file());
+  *progress_.mutable_access() = AccessOf(config_);
   return AndMore(Open());
+}
+
+// Begins the archive that a new URL, a new key or a take-over calls for, if the cluster may.
+absl::Status Uploader::Succeed(const Applicant& applicant) {
+  STELE_TRY(CheckMarker());
+  STELE_TRY_ASSIGN(const Lineage lineage, Lineage::Read(location_));
+  refusal_ = applicant.CheckUrl(lineage);
+  if (is_stopped()) return absl::OkStatus();
+  const bool was_writer = !progress_.archive_id().empty() && !applicant.IsRestored() &&
+                          progress_.stop() == stelepb::BackupProgress::NONE;
+  if (was_writer && progress_.url() != config_.url()) {
+    const absl::Status left = ownership_.LeaveFormerUrl();
+    if (!left.ok() && config_.confirmed_cluster_id() != process_.cluster_id) {
+      return absl::UnavailableError(absl::StrCat(
+          "cannot record the move at the former URL, so a restore from there would give old data (",
+          left.message(), "); if that storage is gone, run `stele backup enable URL --yes`"));
+    }
+  } else if (was_writer && !applicant.TakesOver()) {
+    STELE_TRY_ASSIGN(const Ownership::Stop reason, ownership_.Check(location_));
+    if (reason != stelepb::BackupProgress::NONE) return Stop(reason);
+  }
+  if (applicant.TakesOver()) return BeginArchive(Origin::TAKEN_OVER);
+  if (progress_.archive_id().empty()) return BeginArchive(Origin::FIRST);
+  return BeginArchive(applicant.IsRestored() ? Origin::RESTORED : Origin::RENEWED);
+}
+
+// Does nothing for NONE. A leader that was deposed takes its successor for a copy, and learns of
+// its mistake here, because its record is refused.
+absl::Status Uploader::Stop(Ownership::Stop reason) {
+  if (reason == stelepb::BackupProgress::NONE) return absl::OkStatus();
+  archive_.reset();
+  upload_.reset();
+  progress_ = recorded_;  // the other writer may not have seen what was uploaded since
+  progress_.set_stop(reason);
+  return Replicate();
 }
 
 absl::Status Uploader::Open() {
   STELE_TRY(CheckMarker());
-  audited_ms_ = source_.NowMs();
   Archive archive(location_, progress_.archive_id(), progress_.stretches_key());
   STELE_TRY_ASSIGN(Catalog catalog, archive.List());
-  const std::uint64_t newest = catalog.Newest().index;
+  const Position newest = catalog.Newest();
+  STELE_TRY(CheckMarker());
+  upkeep_.WarnOfMissing(catalog);
   STELE_TRY(upkeep_.DropUnreadable(archive, &catalog));
   STELE_TRY(CheckMarker());
   STELE_TRY_ASSIGN(const UploadSource::State state, source_.Confirm());
-  if (newest > state.position.index) return BeginArchive(Origin::DIVERGED);
+  if (newest.index > state.position.index || newest.revision > state.position.revision) {
+    return Stop(stelepb::BackupProgress::SPLIT);
+  }
   upkeep_.ForgetSealed();
   archive_ = std::move(archive);
   catalog_ = std::move(catalog);
@@ -165,6 +219,8 @@ absl::Status Uploader::Open() {
     }
   }
   needs_checkpoint_ |= catalog_.checkpoints.empty();
+  is_connected_ = IsRestorable();
+  has_backlog_ = true;  // so that the next record counts the gaps
   return absl::OkStatus();
 }
 
@@ -176,16 +232,6 @@ absl::Status Uploader::BeginArchive(Origin::Cause cause) {
   parent.set_archive_id(progress_.archive_id());
   parent.set_index(progress_.index());
   parent.set_revision(progress_.newest_revision());
-  if (!progress_.archive_id().empty() && config_.takes_over_from() == progress_.archive_id() &&
-      progress_.history_id() == state.history_id) {
-    cause = Origin::TAKEN_OVER;
-  }
-  // These would supersede the parent, although no operator has chosen to give up its end.
-  if (cause == Origin::MOVED || cause == Origin::RENEWED) {
-    STELE_TRY_ASSIGN(const bool is_stale,
-                     HasForeignEntries(location_, progress_, process_, &source_));
-    if (is_stale) cause = Origin::DIVERGED;
-  }
   STELE_TRY_ASSIGN(const Origin origin,
                    ownership_.NewOrigin(cause, restored_.value_or(parent), state.position));
   stelepb::BackupProgress fresh;
@@ -194,28 +240,21 @@ absl::Status Uploader::BeginArchive(Origin::Cause cause) {
   fresh.set_key_id(config_.key_id());
   fresh.set_key_file(config_.key_file());
   fresh.set_archive_id(origin.id());
-  fresh.set_stretches_key(location_.key && state.is_finalized);
+  fresh.set_stretches_key(location_.key && state.may_stretch_key);
   fresh.set_parent_key_id(progress_.key_id());
   fresh.set_owes_parent_key(location_.key && origin.parent() == progress_.archive_id() &&
                             !origin.parent().empty() && progress_.key_id() != config_.key_id());
   fresh.set_doubtful_until_ms(progress_.doubtful_until_ms());
-  AddDepartures(progress_, process_, &fresh);
+  *fresh.mutable_access() = AccessOf(config_);
   *fresh.mutable_origin() = origin;
   *fresh.mutable_writer() = process_.self;
   fresh.mutable_writer()->set_token(source_.NewId());
-  if (cause == Origin::MOVED || cause == Origin::COPIED || cause == Origin::DIVERGED) {
-    source_.Warn(absl::StrCat("archive ", progress_.archive_id(),
-                              " belongs to another copy of this cluster; it stays as it is, and "
-                              "this cluster continues in archive ",
-                              fresh.archive_id()));
-  }
   progress_ = std::move(fresh);
   archive_.emplace(location_, progress_.archive_id(), progress_.stretches_key());
   restored_.reset();
   upkeep_.ForgetSealed();
   known_files_.clear();
-  suspects_ = {};
-  defend_at_ms_ = watch_at_ms_ = 0;
+  seal_at_ms_ = watch_at_ms_ = 0;
   catalog_ = {};
   upload_.reset();
   upkeep_.KeepAll();
@@ -230,6 +269,7 @@ absl::StatusOr<bool> Uploader::UploadLog() {
   const std::int64_t cut_ms = source_.NowMs();
   STELE_TRY_ASSIGN(const UploadSource::State state, source_.Confirm());
   NoteClock(state);
+  may_promise_ = state.may_promise;
   const std::int64_t end_ms = MarkTime(cut_ms, state.confirmed_ms);
   const std::uint64_t first = progress_.index() + 1;
   absl::StatusOr<std::vector<raft::Entry>> entries = std::vector<raft::Entry>();
@@ -253,9 +293,7 @@ absl::StatusOr<bool> Uploader::UploadLog() {
   const bool is_idle =
       reaches_end && entries->size() <= kIdleEntriesMax && std::ranges::all_of(*entries, IsIdle);
   if (!is_idle || leads_to_checkpoint || is_set_back) {
-    const bool was_resting = IsResting();
-    StayAwake();
-    if (was_resting) return true;  // so that Guard looks for claims first
+    watch_at_ms_ = std::min(watch_at_ms_, source_.ElapsedMs() + pace_.watch_ms);
     absl::StatusOr<bool> has_moved = AdoptSegments();
     if (!has_moved.ok() || *has_moved) return has_moved;
     STELE_CHECK(!entries->empty() && entries->front().id.index.value == first);
@@ -281,13 +319,13 @@ absl::StatusOr<bool> Uploader::UploadLog() {
 }
 
 absl::Status Uploader::UploadWithoutQuorum(const Position& applied) {
-  for (std::uint64_t first = progress_.index() + 1; first <= applied.index;) {
+  for (std::uint64_t first = progress_.index() + 1; first <= applied.index && !is_stopped();) {
     STELE_TRY_ASSIGN(auto entries, source_.Entries(first, applied.index, 2 * kSegmentBytes));
     STELE_CHECK(!entries.empty() && entries.front().id.index.value == first);
     const std::uint64_t last = entries.back().id.index.value;
     if (last == applied.index && std::ranges::all_of(entries, IsIdle)) break;
-    STELE_TRY_ASSIGN(const bool is_ours, ownership_.IsUncontested());
-    if (!is_ours || !archive_ || needs_checkpoint_) {
+    STELE_TRY_ASSIGN(const Ownership::Stop stop, ownership_.Check(location_));
+    if (stop != stelepb::BackupProgress::NONE || !archive_ || needs_checkpoint_) {
       return absl::FailedPreconditionError("this member cannot continue it without a quorum");
     }
     // Only a leader with a quorum can tell its own upload from that of a copy of the cluster.
@@ -334,8 +372,7 @@ absl::Status Uploader::MarkQuiet(bool hurries) {
     return absl::OkStatus();
   }
   // A directory refuses the mark by itself if its mount is gone.
-  absl::Status status = IsResting() ? absl::OkStatus() : CheckMarker();
-  if (status.ok()) status = archive_->Write(QuietName(now), {}, /*compresses=*/false);
+  absl::Status status = archive_->Write(QuietName(now), {}, /*compresses=*/false);
   if (absl::IsNotFound(status)) archive_.reset();
   if (!status.ok()) return status;
   // The last mark before a pause or a jump of the clock stays.
@@ -365,7 +402,7 @@ absl::StatusOr<bool> Uploader::AdoptSegments() {
     STELE_TRY_ASSIGN(
         const auto ours,
         source_.Entries(first, std::min(segment.last.index, state.position.index), UINT64_MAX));
-    if (ours != theirs->entries) return AndMore(BeginArchive(Origin::DIVERGED));
+    if (ours != theirs->entries) return AndMore(Stop(stelepb::BackupProgress::SPLIT));
     catalog_.segments.insert(segment);
     progress_.set_index(segment.last.index);
     has_moved = true;
@@ -378,17 +415,6 @@ absl::Status Uploader::CheckMarker() {
   absl::Status marked = ReadMarker(location_.storage.get(), /*creates=*/false).status();
   if (absl::IsNotFound(marked)) archive_.reset();
   return marked;
-}
-
-absl::Status Uploader::AuditPart() {
-  // All else that a resting leader asks is a listing, which does not show that it may read.
-  const bool reads = IsResting() && ++resting_audits_ % kAuditsPerRead == 0;
-  absl::Status status = reads ? CheckMarker() : audit_.Step(*archive_, catalog_);
-  if (status.ok()) audited_ms_ = source_.NowMs();
-  if (!absl::IsDataLoss(status)) return status;
-  archive_.reset();  // Open lists what is left
-  STELE_TRY(CheckMarker());
-  return status;
 }
 
 bool Uploader::IsRestorable() const {
@@ -418,10 +444,16 @@ absl::Status Uploader::BeginCheckpoint() {
   upkeep_.KeepChunks();
   STELE_TRY_ASSIGN(LocalCheckpoint local, source_.MakeCheckpoint());
   local.checkpoint.at.time_ms = MarkTime(local.checkpoint.at.time_ms, local.confirmed_ms);
+  const Position at = local.checkpoint.at;
   upload_ = std::make_unique<CheckpointUpload>(source_.files(), std::move(local), &known_files_);
+  const Loss gap = MakeLoss(archive_->id(), progress_.newest_revision() + 1, at.revision - 1);
+  if ((needs_checkpoint_ || !is_connected_) && gap.first_revision() <= gap.last_revision() &&
+      std::ranges::contains(config_.unpromised_revisions(), gap.first_revision())) {
+    STELE_TRY(ownership_.Publish(AcceptanceName(gap)));
+  }
   bytes_since_checkpoint_ = 0;
   has_backlog_ = true;
-  if (std::exchange(needs_checkpoint_, false)) progress_.set_index(upload_->checkpoint().at.index);
+  if (std::exchange(needs_checkpoint_, false)) progress_.set_index(at.index);
   return Record();
 }
 
@@ -449,70 +481,37 @@ absl::Status Uploader::ContinueCheckpoint() {
 }
 
 std::vector<std::string> Uploader::Problems() const {
-  std::vector<std::string> problems = upkeep_.Problems();
-  if (!ownership_.problem().empty()) problems.insert(problems.begin(), ownership_.problem());
-  return problems;
+  return is_stopped() ? std::vector{std::string(refusal_.message())} : upkeep_.Problems();
 }
 
-void Uploader::StayAwake() {
-  if (IsResting()) defend_at_ms_ = watch_at_ms_ = 0;
-  rests_at_ms_ = source_.ElapsedMs() + pace_.rest_after_ms;
-}
-
-// Closes the archive if it must be listed again.
+// Closes the archive if it must be listed again, or if the uploads must stop.
 absl::Status Uploader::Guard() {
-  if (IsResting()) {
-    STELE_TRY_ASSIGN(const bool has_news, ownership_.Glance());
-    if (has_news) StayAwake();
+  if (source_.ElapsedMs() >= watch_at_ms_) {
+    STELE_TRY_ASSIGN(const Ownership::Stop reason, ownership_.Watch());
+    if (reason != stelepb::BackupProgress::NONE) return Stop(reason);
+    watch_at_ms_ = source_.ElapsedMs() + pace_.round_ms;
   }
-  if (source_.ElapsedMs() < defend_at_ms_) return absl::OkStatus();
-  if (!IsResting()) {
-    const std::string id = archive_->id();
-    absl::Status kept = KeepOwnership();
-    if (!kept.ok() || !archive_ || archive_->id() != id) return kept;
-  }
+  if (source_.ElapsedMs() < seal_at_ms_) return absl::OkStatus();
   absl::Status status = upkeep_.SealSecrets(*archive_);
   if (absl::IsNotFound(status)) archive_.reset();
-  if (status.ok()) defend_at_ms_ = source_.ElapsedMs() + pace_.claim_poll_ms;
+  if (status.ok()) seal_at_ms_ = source_.ElapsedMs() + std::min(pace_.watch_ms / 2, kSealPeriodMs);
   return status;
-}
-
-absl::Status Uploader::KeepOwnership() {
-  STELE_TRY_ASSIGN(const bool was_claimed, ownership_.Defend());
-  if (was_claimed) archive_.reset();
-  if (was_claimed || source_.ElapsedMs() < watch_at_ms_) return absl::OkStatus();
-  STELE_TRY_ASSIGN(const Ownership::Fork fork, ownership_.Watch());
-  if (fork) return BeginArchive(*fork);
-  suspects_.Collect(ownership_.lineage(), progress_, catalog_);
-  watch_at_ms_ = source_.ElapsedMs() + pace_.watch_ms;
-  return absl::OkStatus();
-}
-
-absl::Status Uploader::Release() {
-  progress_.mutable_writer()->clear_run();
-  return Replicate();
-}
-
-absl::Status Uploader::ExamineSuspect() {
-  const absl::StatusOr<std::optional<ProofResult>> result =
-      suspects_.Step(*archive_, progress_.proof(), source_.ElapsedMs());
-  return result.ok() && *result ? TakeProof(**result) : result.status();
 }
 
 absl::Status Uploader::TakeProof(const ProofResult& result) {
   if (result.archive_id != progress_.archive_id()) return absl::OkStatus();
-  const bool has_other_losses = result.proof.losses_size() != progress_.proof().losses_size();
+  if (result.is_listing) {
+    *progress_.mutable_proof()->mutable_losses() = result.proof.losses();
+    if (result.needs_relisting && upload_ == nullptr) archive_.reset();
+    return Replicate();
+  }
   *progress_.mutable_proof() = result.proof;
   upkeep_.ForgetSealed();  // so that they are read again
   may_expire_ = true;
   const bool has_lost = upkeep_.NoteDamage(result);
   if (progress_.damaged_size() > kDamagedObjectsMax) return BeginArchive(Origin::RENEWED);
   if (!has_lost && (result.proof.error().empty() || upload_ != nullptr)) {
-    // The audit does not list the older log. Open does, and the next record counts its gaps.
-    if (has_other_losses && upload_ == nullptr) {
-      archive_.reset();
-      has_backlog_ = true;
-    }
+    if (result.needs_relisting && upload_ == nullptr) archive_.reset();
     return Record();
   }
   // A checkpoint in progress may count on a damaged chunk. The new one uploads it again.
@@ -529,14 +528,16 @@ absl::Status Uploader::PlanRemovals() {
   const std::uint64_t proven =
       progress_.proof().error().empty() ? progress_.proof().checkpoint_index() : 0;
   const std::optional<Checkpoint> oldest = OldestNeeded(catalog_, config_.keep_ms(), proven);
-  if (!oldest || *oldest == *catalog_.checkpoints.begin()) {
+  const bool is_promised_longer = progress_.promised_revision() > 0 && oldest &&
+                                  progress_.promised_revision() < oldest->at.revision;
+  if (!oldest || (*oldest == *catalog_.checkpoints.begin() && !is_promised_longer)) {
     may_expire_ = false;
     return absl::OkStatus();
   }
   // What is removed must not depend on what this member remembers of the archive.
   STELE_TRY_ASSIGN(Catalog listed, archive_->List());
   STELE_TRY_ASSIGN(const UploadSource::State state, source_.Confirm());
-  if (listed.Newest().index > state.position.index) return BeginArchive(Origin::DIVERGED);
+  if (listed.Newest().index > state.position.index) return Stop(stelepb::BackupProgress::SPLIT);
   STELE_TRY(CheckMarker());
   STELE_TRY(upkeep_.QueueExpired(*archive_, proven, &listed));
   catalog_ = std::move(listed);
@@ -555,15 +556,29 @@ absl::Status Uploader::Record() {
   progress_.set_checkpoint_index(
       catalog_.checkpoints.empty() ? 0 : catalog_.checkpoints.rbegin()->at.index);
   progress_.set_gaps(std::ssize(intervals) - 1);
+  if (may_promise_ && progress_.promised_revision() == 0) {
+    progress_.set_promised_revision(progress_.oldest_revision());
+  }
   return Replicate();
 }
 
 absl::Status Uploader::Replicate() {
-  std::string record = progress_.SerializeAsString();
-  if (record == recorded_) return absl::OkStatus();
-  absl::Status status = source_.Record(progress_);
-  if (status.ok()) recorded_ = std::move(record);
-  return status;
+  if (archive_ && progress_.archive_id() == recorded_.archive_id() &&
+      progress_.index() != recorded_.index()) {
+    // A copy that claims the archive after this check finds the upload, and compares its own log
+    // with it. So no other cluster writes an entry up to the recorded one.
+    STELE_TRY_ASSIGN(const Ownership::Stop reason, ownership_.Check(location_));
+    if (reason != stelepb::BackupProgress::NONE) return Stop(reason);
+  }
+  if (archive_ && is_connected_) {
+    const absl::Status published = upkeep_.PublishPromise(*archive_);
+    if (absl::IsNotFound(published)) archive_.reset();
+    STELE_TRY(published);
+  }
+  if (progress_.SerializeAsString() == recorded_.SerializeAsString()) return absl::OkStatus();
+  STELE_TRY(source_.Record(progress_));
+  recorded_ = progress_;
+  return absl::OkStatus();
 }
 
 }  // namespace stele::archive

@@ -17,11 +17,11 @@
 #include "absl/status/statusor.h"
 #include "src/storage/archive/archive.h"
 #include "src/storage/archive/archive_maintenance.h"
-#include "src/storage/archive/audit.h"
 #include "src/storage/archive/checkpoint_upload.h"
 #include "src/storage/archive/ownership.h"
+#include "src/storage/archive/pace.h"
 #include "src/storage/archive/proof.h"
-#include "src/storage/archive/suspects.h"
+#include "src/storage/archive/succession.h"
 
 namespace stele::archive {
 
@@ -40,7 +40,8 @@ class Uploader {
   };
 
   // `source` and `process` outlive the uploader.
-  Uploader(UploadSource* source, UploadProcess* process, Location location, Settings settings);
+  Uploader(UploadSource* source, const UploadProcess* process, Location location,
+           Settings settings);
 
   // Does the most urgent piece of work, and returns whether more is waiting. After Aborted, make a
   // new uploader; after other errors, call again later. `hurries` uploads the log although it is
@@ -51,16 +52,12 @@ class Uploader {
   // time is ignored, because another leader may have taken writes. The next leader adopts them.
   absl::Status UploadWithoutQuorum(const Position& applied);
 
-  // The last call of a member that stops: tells the next claimant that no owner can be resting.
-  absl::Status Release();
-
   // Every write that was acknowledged before this time can be restored; 0 if there is none yet.
   std::int64_t covered_ms() const { return covered_ms_; }
-  // True while the previous owner may still object.
-  bool is_claiming() const { return !ownership_.IsOwner(); }
-  // True while it has had nothing to do for a while, and its few requests succeed (pace.h).
-  bool IsResting() const { return source_.ElapsedMs() >= rests_at_ms_; }
-  // Lasting failures that do not delay the log.
+  bool is_owner() const { return ownership_.IsOwner(); }
+  // It uploads nothing until the operator acts. Problems has the reason.
+  bool is_stopped() const { return !refusal_.ok(); }
+  // Lasting failures, apart from those that Step returns.
   std::vector<std::string> Problems() const;
   // The next steps record the result, and replace what is damaged.
   void Accept(ProofResult result) { proof_ = std::move(result); }
@@ -69,21 +66,19 @@ class Uploader {
   absl::StatusOr<bool> Work(bool hurries);
   absl::StatusOr<bool> Maintain();
   absl::StatusOr<bool> Acquire();
+  absl::Status Succeed(const Applicant& applicant);
+  absl::Status Stop(Ownership::Stop reason);
   absl::Status Open();
   absl::Status BeginArchive(Origin::Cause cause);
   absl::Status Guard();
-  absl::Status KeepOwnership();
-  void StayAwake();
   std::int64_t MarkTime(std::int64_t now_ms, std::optional<std::int64_t> confirmed_ms) const;
   absl::Status MarkQuiet(bool hurries);
   void NoteClock(const UploadSource::State& state);
-  absl::Status ExamineSuspect();
   absl::Status TakeProof(const ProofResult& result);
   absl::Status Replicate();
   absl::StatusOr<bool> UploadLog();
   absl::StatusOr<bool> AdoptSegments();
   absl::Status CheckMarker();
-  absl::Status AuditPart();
   absl::Status BeginCheckpoint();
   absl::Status ContinueCheckpoint();
   bool IsCheckpointDue();
@@ -92,23 +87,21 @@ class Uploader {
   bool IsRestorable() const;
 
   UploadSource& source_;
-  UploadProcess& process_;
+  const UploadProcess& process_;
   const Location location_;
   const stelepb::BackupConfig config_;
-  const Pace pace_ = Pace::Of(config_);
+  const Pace pace_{config_};
   stelepb::BackupProgress progress_;
-  std::string recorded_;  // the replicated form of progress_
+  stelepb::BackupProgress recorded_;  // the replicated form of progress_
   std::optional<stelepb::BackupRestored> restored_;
   Ownership ownership_;
   std::optional<ProofResult> proof_;
-  Suspects suspects_;
+  absl::Status refusal_;
   // By ElapsedMs.
-  std::int64_t rests_at_ms_ = 0;
-  std::int64_t defend_at_ms_ = 0;
+  std::int64_t seal_at_ms_ = 0;
   std::int64_t watch_at_ms_ = 0;
   std::optional<Archive> archive_;
   Catalog catalog_;
-  Audit audit_;
   KnownFiles known_files_;
   std::unique_ptr<CheckpointUpload> upload_;
   ArchiveMaintenance upkeep_{&source_, &process_, &config_, &progress_, &catalog_};
@@ -116,10 +109,9 @@ class Uploader {
   bool is_connected_ = true;       // a checkpoint and an unbroken log lead to progress_
   bool has_backlog_ = false;
   bool may_expire_ = true;
+  bool may_promise_ = false;
   std::int64_t cut_ms_ = 0;  // when the log was last uploaded to its end
   std::int64_t end_ms_ = 0;  // the time of that end
-  std::int64_t audited_ms_ = 0;
-  std::uint64_t resting_audits_ = 0;
   std::int64_t covered_ms_ = 0;
   std::int64_t failing_since_ms_ = 0;
   std::uint64_t bytes_since_checkpoint_ = 0;

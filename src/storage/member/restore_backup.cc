@@ -60,8 +60,9 @@ class Unpacker final : public storage::BackupSink {
 
 // What tells this cluster from that of the backup, and from those of other backups.
 std::string SaltOf(const std::string& hash, const storage::RevisionJump& jump) {
-  return SaltOfRestore(
-      absl::StrCat(absl::BytesToHexString(hash), " +", jump.by, jump.compact ? " compacted" : ""));
+  return SaltOfRestore(absl::StrCat(absl::BytesToHexString(hash), " +", jump.by,
+                                    jump.compact ? " compacted" : "",
+                                    jump.follows_clock ? " and to the clock" : ""));
 }
 
 absl::StatusOr<FilledStore> Unpack(storage::FileSystem* fs, const RestoreRequest& request,
@@ -116,6 +117,11 @@ absl::StatusOr<RestoredMember> Restore(
   member.id_salt = SaltOf(unpacked->hash, unpacked->jump);
   member.plan = PlanFounding(request.members, request.name, request.token, member.id_salt);
   member.jump = unpacked->jump;
+  // A store before format 7 cannot follow the clock at its start. A single member need not agree.
+  if (member.jump.follows_clock && request.members.size() == 1) {
+    member.jump.by =
+        std::max(member.jump.by, storage::RevisionAtTime(request.unix_ms) - unpacked->revision);
+  }
   member.term_min = request.term_min;
   member.wal_dir = SeparateWalDir(request.wal_dir, request.data_dir);
   status = MakeNewMember(disk, dir, member);
@@ -132,8 +138,7 @@ absl::StatusOr<RestoredMember> RestoreBackup(Disk* disk, const RestoreRequest& r
     absl::StatusOr<FilledStore> store = storage::BoltFile::IsAt(disk->files(), request.backup)
                                             ? UnpackEtcd(disk, request, dir, moved)
                                             : Unpack(disk->files(), request, dir, moved);
-    if (store.ok())
-      store->jump.by = std::max(store->jump.by, request.revision_min - store->revision);
+    if (store.ok() && request.raises) store->jump = storage::JumpAbove(store->revision, 0);
     return store;
   });
 }

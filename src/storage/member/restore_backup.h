@@ -25,8 +25,9 @@ struct RestoreRequest {
   bool check_hash = true;  // which copies of an etcd server's own file have not
   // The member's first term, unless the backup's is higher. It may differ between members.
   raft::Term term_min = {};
-  // The jump of a backup file reaches at least this revision.
-  std::int64_t revision_min = 0;
+  // The restore chooses the jump, with JumpAbove.
+  bool raises = false;
+  std::int64_t unix_ms = 0;  // now
 };
 
 struct RestoredMember {

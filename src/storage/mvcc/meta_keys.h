@@ -22,6 +22,7 @@ inline constexpr char kLeaseOwnerTable = 'W';         // lease id (8) -> user, q
 inline constexpr std::string_view kAuthKey = "E";     // stelepb::AuthRecord
 inline constexpr std::string_view kHistoryKey = "H";  // the history's id (8)
 inline constexpr std::string_view kTermsKey = "T";    // stelepb::History, its terms only
+inline constexpr std::string_view kRaiseKey = "J";    // nothing; see RevisionJump::follows_clock
 
 inline constexpr std::string_view kKeptBytesKey = "B";  // kept_bytes.h
 inline constexpr std::string_view kFollowKey = "Y";     // stelepb::FollowState

@@ -32,15 +32,6 @@ void GrantCopied(ApplyPass& pass, const CopiedLeases& leases) {
   }
 }
 
-void SkipTo(ApplyPass& pass, std::int64_t revision, std::int64_t compact_revision) {
-  pass.writes.SkipTo(revision);
-  pass.kept_bytes.Recount(revision);
-  pass.output.revisions_skipped = true;
-  if (compact_revision <= pass.state.compact_revision) return;
-  RetargetCompaction(pass.state.compact_revision, &pass.state.compaction);
-  pass.state.compact_revision = compact_revision;
-}
-
 absl::Status ChangePlan(ApplyPass& pass, raft::Index index, const FollowCommand::PlanChange& change,
                         FollowState state) {
   const std::int64_t revision = pass.writes.current_revision();
@@ -207,6 +198,15 @@ bool IsAllowed(const FollowState& state, const FollowCommand& command, ApplyRule
 }
 
 }  // namespace
+
+void SkipTo(ApplyPass& pass, std::int64_t revision, std::int64_t compact_revision) {
+  pass.writes.SkipTo(revision);
+  pass.kept_bytes.Recount(revision);
+  pass.output.revisions_skipped = true;
+  if (compact_revision <= pass.state.compact_revision) return;
+  RetargetCompaction(pass.state.compact_revision, &pass.state.compaction);
+  pass.state.compact_revision = compact_revision;
+}
 
 bool ReadsStoredState(const FollowCommand& command) {
   return command.has_drain() || command.revision().pieces() > 0 || command.plan().jump() > 0;

@@ -71,6 +71,8 @@ void ApplyAlarm(ApplyPass& pass, const etcdserverpb::AlarmRequest& request,
                 etcdserverpb::AlarmResponse* response);
 absl::Status ApplyAuth(ApplyPass& pass, raft::Index index, const stelepb::AuthChange& change);
 absl::Status ApplyFollow(ApplyPass& pass, raft::Index index, stelepb::FollowCommand* command);
+// Raises the revision without changes. REQUIRES: the command is the first of its pass.
+void SkipTo(ApplyPass& pass, std::int64_t revision, std::int64_t compact_revision);
 // Whether the command must be the first of its pass.
 bool ReadsStoredState(const stelepb::FollowCommand& command);
 // The answer to a command that the state of following forbids; ok otherwise.

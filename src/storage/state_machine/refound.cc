@@ -6,8 +6,10 @@
 #include <optional>
 #include <string>
 
+#include "src/base/status_macros.h"
 #include "src/storage/mvcc/compactor.h"
 #include "src/storage/mvcc/meta_keys.h"
+#include "src/storage/state_machine/apply_pass.h"
 #include "src/storage/state_machine/stored_state.h"
 #include "src/storage/tables/follow_rules.h"
 #include "src/storage/tables/follow_table.h"
@@ -49,6 +51,26 @@ absl::Status Jump(const RevisionJump& jump, StoredState* state) {
 
 }  // namespace
 
+RevisionJump JumpAbove(std::int64_t revision, std::int64_t newest) {
+  const std::int64_t target = (std::max(revision, newest) / kRevisionBump + 2) * kRevisionBump;
+  return {.by = target - revision, .compact = true, .follows_clock = true};
+}
+
+std::int64_t RevisionAtTime(std::int64_t unix_ms) {
+  constexpr std::int64_t kYear2026Ms = 1'767'225'600'000;
+  constexpr std::int64_t kYear2300Ms = 10'413'792'000'000;  // the result still fits a double
+  return (std::clamp(unix_ms, kYear2026Ms, kYear2300Ms) - kYear2026Ms) * 1000;
+}
+
+absl::Status RaiseRestoredRevision(ApplyPass& pass, const EngineSnapshot& snapshot,
+                                   std::int64_t unix_ms) {
+  if (pass.apply_rule < ApplyRule::kSafeDefaults) return absl::OkStatus();
+  STELE_TRY_ASSIGN(const auto wanted, snapshot.Get(Family::kMeta, kRaiseKey));
+  const std::int64_t revision = RevisionAtTime(unix_ms);
+  if (wanted && revision > pass.writes.current_revision()) SkipTo(pass, revision, revision);
+  return absl::OkStatus();
+}
+
 absl::StatusOr<raft::EntryId> Refound(Engine* engine,
                                       const std::vector<stelepb::MemberRecord>& members,
                                       RevisionJump jump, Following following) {
@@ -67,6 +89,10 @@ absl::StatusOr<raft::EntryId> Refound(Engine* engine,
     if (status.ok()) status = ClearTable(*snapshot, table, batch.get());
   }
   batch->Delete(Family::kMeta, kHistoryKey);
+  batch->Delete(Family::kMeta, kRaiseKey);
+  if (jump.follows_clock && ApplyRule{state->finalized_rule} >= ApplyRule::kSafeDefaults) {
+    batch->Put(Family::kMeta, kRaiseKey, "");
+  }
   if (following == Following::kEnds) status.Update(EndFollowing(*snapshot, batch.get()));
   for (const stelepb::MemberRecord& member : members) {
     WriteMember(member, batch.get());

@@ -17,7 +17,26 @@ namespace stele::storage {
 struct RevisionJump {
   std::int64_t by = 0;   // added to the current revision
   bool compact = false;  // everything up to there counts as compacted
+  // The new cluster goes on to RevisionAtTime of its first start, which is the same on all its
+  // members. Only the clock puts a second restore of one backup above the writes after the first.
+  bool follows_clock = false;
 };
+
+// Kubernetes' advice for a restore.
+inline constexpr std::int64_t kRevisionBump = 1'000'000'000;
+
+// The jump of a restore from `revision` if the operator has chosen none. Rounding gives all members
+// the same one, also if `newest`, the highest revision that is known, still grows. Pure.
+RevisionJump JumpAbove(std::int64_t revision, std::int64_t newest);
+
+// The microseconds since 2026, which outrun the writes of any cluster. Pure.
+std::int64_t RevisionAtTime(std::int64_t unix_ms);
+
+struct ApplyPass;
+// For the announcement that gives a cluster its history ID: carries out `follows_clock`.
+// REQUIRES: the command is the first of its pass, which began at `snapshot`.
+absl::Status RaiseRestoredRevision(ApplyPass& pass, const EngineSnapshot& snapshot,
+                                   std::int64_t unix_ms);
 
 // What becomes of the record of following. A restored store does not follow.
 enum class Following : std::uint8_t { kEnds, kGoesOn };

@@ -14,6 +14,7 @@
 #include "src/storage/mvcc/revision_rollback.h"
 #include "src/storage/state_machine/history.h"
 #include "src/storage/state_machine/packed_txn.h"
+#include "src/storage/state_machine/refound.h"
 #include "src/storage/state_machine/snapshot_view.h"
 #include "src/storage/state_machine/state_digest.h"
 #include "src/storage/state_machine/txn.h"
@@ -310,7 +311,8 @@ absl::Status Store::ApplyCommandEntry(const raft::EntryId& id, stelepb::Command*
   // History is read from the pass's snapshot, so that has to reach up to the current revision.
   if ((command->has_txn() && MeasuresRanges(static_cast<ApplyRule>(command->apply_rule())) &&
        !writes_->IsEmpty() && HasRangeAtRevision(command->txn())) ||
-      (command->has_follow() && ReadsStoredState(command->follow()))) {
+      (command->has_follow() && ReadsStoredState(command->follow())) ||
+      (command->has_member_attributes() && history_id_ == 0)) {
     absl::Status committed = CommitPass();
     if (!committed.ok()) return committed;
     BeginPass(output);
@@ -432,8 +434,12 @@ absl::Status Store::ApplyCommand(const raft::EntryId& id, stelepb::Command* comm
     case stelepb::Command::kLeaseRevoke:
       result->response.emplace<etcdserverpb::LeaseRevokeResponse>();
       return ApplyLeaseRevoke(pass, id.term, command->lease_revoke());
-    case stelepb::Command::kMemberAttributes:
-      return ApplyMemberAttributes(pass, command->member_attributes());
+    case stelepb::Command::kMemberAttributes: {
+      const bool had_history = history_id_ != 0;
+      absl::Status status = ApplyMemberAttributes(pass, command->member_attributes());
+      if (had_history || history_id_ == 0) return status;
+      return RaiseRestoredRevision(pass, *snapshot_, command->time_ms());
+    }
     case stelepb::Command::kMemberUpdate:
       return ApplyMemberUpdate(pass, command->member_update());
     case stelepb::Command::kMemberAdd:

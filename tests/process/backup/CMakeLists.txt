@@ -18,9 +18,11 @@ stele_python_test(stele_archive_proof_test proof_test.py TIMEOUT 400
 stele_python_test(stele_archive_damage_test damage_test.py TIMEOUT 400)
 stele_python_test(stele_archive_output_test output_test.py TIMEOUT 180)
 stele_python_test(stele_archive_requests_test requests_test.py TIMEOUT 900
-  SHORT_ARGS RestTest PolicyTest)
+  SHORT_ARGS IdleTest PolicyTest)
 stele_python_test(stele_archive_total_loss_test total_loss_test.py TIMEOUT 600 WEIGHT 2
   SHORT_ARGS AuthoritiesTest RunbookTest
   ARGS --minio ${CMAKE_SOURCE_DIR}/build/long/minio/bin/minio)
+stele_python_test(stele_archive_upgrade_test upgrade_test.py TIMEOUT 180 LONG
+  ARGS --release ${last_release})
 stele_python_test(stele_archive_going_back_test going_back_test.py TIMEOUT 180 LONG
   ARGS --release ${CMAKE_SOURCE_DIR}/build/long/release-bc4dd26e/steled)

@@ -12,6 +12,9 @@ from gateway_client import b64
 from members import MembersTest
 from storages import Directory
 
+# The archives of tests are beside the data, and most have no key.
+UNPROTECTED = ["--same-disk", "--unencrypted"]
+
 
 def option(name):
     return sys.argv[sys.argv.index(name) + 1] if name in sys.argv else None
@@ -73,10 +76,15 @@ class ArchiveCase(MembersTest):
     def ask_ok(self, member, *words):
         return self.run_ok(f"--endpoints={member.address}", *words)
 
-    def enable(self, member, *flags):
+    def try_enable(self, member, *flags, url=None):
         storage = self.storage or self.use(Directory(self.root))
-        return self.ask_ok(member, "backup", "enable", storage.url, *storage.flags,
-                           "--interval=200ms", *flags)
+        return self.ask(member, "backup", "enable", url or storage.url, *storage.flags,
+                        *UNPROTECTED, "--interval=200ms", *flags)
+
+    def enable(self, member, *flags, url=None):
+        done = self.try_enable(member, *flags, url=url)
+        self.assertEqual(done.returncode, 0, f"{flags}: {done.stdout}{done.stderr}")
+        return done
 
     def status(self, member):
         return json.loads(self.ask(member, "backup", "status", "-w", "json").stdout or "{}")
@@ -116,6 +124,10 @@ class ArchiveCase(MembersTest):
         member.wait_until(f"reported '{text}'",
                           lambda: text in self.ask(member, "backup", "status").stderr)
 
+    def await_no_problem(self, member):
+        member.wait_until("reported no problem",
+                          lambda: self.ask(member, "backup", "status").returncode == 0)
+
     def await_states(self, *states):
         """Waits until the URL's archives are complete and have these states. Returns their IDs."""
         deadline = time.monotonic() + PATIENCE_S
@@ -138,6 +150,10 @@ class ArchiveCase(MembersTest):
         done = self.try_restore(member, *flags)
         self.assertEqual(done.returncode, 0, f"{flags}: {done.stderr}")
         member.start()
+        return member
+
+    def take_over(self, member, *flags):
+        self.enable(member.ready(), "--take-over", *flags)
         return member
 
     def assert_restore_fails(self, text, *flags):

@@ -3,11 +3,13 @@
 usage: commands_test.py --server STELED
 """
 
+import os
 import re
 import shutil
 import sys
 import time
 import unittest
+from unittest import mock
 
 from archive_case import ArchiveCase, compact, contents, flip_a_bit, now, put, revision_of
 from gateway_client import b64
@@ -30,15 +32,14 @@ class RestoreTest(ArchiveCase):
         restored = self.restore("--to", good)
         self.assertEqual(contents(restored), {"before": "1", "a": "good"})
         self.assertEqual(restored.call("auth/role/list")["roles"], ["kept"])
-        self.assertEqual(revision_of(restored), 2_000_000_000)
+        self.assertGreaterEqual(revision_of(restored), 2_000_000_000)
         self.assertIsNone(restored.try_call("kv/range", key=b64("a"), revision=3))
         stamps = [each.call("stele/history", key=b64("a"), max_revision=3)["changes"][0]["time_ms"]
                   for each in (member, restored)]
         self.assertEqual(stamps[0], stamps[1])
 
-        restored.wait_until("began its own archive", lambda: self.status(restored).get(
-            "newest_revision") == 2_000_000_000)
-        self.await_states("production", "copy")
+        self.await_problem(restored, "uploads nothing")
+        self.await_states("production")
         self.assertIn(member.peer_url, self.assert_restore_fails("no archive", "--archive-id=0"))
         again = self.restore()
         self.assertEqual(contents(again)["a"], "bad")
@@ -61,6 +62,16 @@ class RestoreTest(ArchiveCase):
         self.assert_fails(self.try_restore(member), "")
         self.assertEqual(contents(member), {"a": "2"})
 
+    def test_the_chart_restores_and_takes_over_once(self):
+        (member,) = self.bootstrap(1)
+        self.enable(member)
+        member.stop()
+        with mock.patch.dict(os.environ, HELM_RESTORE_ID="a", HELM_SYNC="1"):
+            restored = self.take_over(self.restore())
+            self.take_over(restored)
+            self.await_states("superseded", "production")
+            self.assert_restore_fails("has made this restore before")
+
     def test_damage_and_gaps_name_the_last_good_point(self):
         (member,) = self.bootstrap(1)
         self.enable(member)
@@ -79,14 +90,14 @@ class RestoreTest(ArchiveCase):
         whole = shutil.copytree(self.storage.path, self.root / "whole")
         self.storage.objects("log")[-1].unlink()
         self.assert_fails(self.ask(member, "backup", "verify"), "lacks entries")
-        member.stop()  # it repairs what a reader has found
+        member.stop()  # it repairs what verify has found
         shutil.rmtree(self.storage.path)
         whole.rename(self.storage.path)
         flip_a_bit(middle)
         self.assert_restore_fails("is damaged; the last good point is revision 2 ")
         self.assert_fails(self.at_url("verify"), "is damaged")
         middle.unlink()
-        text = self.assert_restore_fails("gap before its newest entries; the last good point is")
+        text = self.assert_restore_fails("lacks some of its newest entries; the last good point is")
         self.assertEqual(contents(self.restore("--to", re.search(r"index:\d+", text)[0])),
                          {"a": "1"})
 
@@ -196,12 +207,17 @@ class EnableTest(ArchiveCase):
                 self.assertNotIn(ACCESS_KEY, done.stderr)
         self.assert_fails(self.ask(member, "backup", "status"), "backup is off")
 
-    def test_members_that_see_different_directories_are_refused(self):
-        members = self.prepare(2)
+    def give_homes(self, members):
+        """Each gets another working directory."""
         for member in members:
             (self.root / f"{member.name}-home").mkdir()
             member.wrap = lambda words, name=member.name: [
                 "env", "-C", self.root / f"{name}-home", *words]
+
+    def test_members_that_see_different_directories_are_refused(self):
+        members = self.prepare(2)
+        self.give_homes(members)
+        for member in members:
             member.start()
         members[0].count("nothing")
         members[1].count("nothing")
@@ -209,15 +225,30 @@ class EnableTest(ArchiveCase):
                           "all members need the same storage")
 
     def test_a_learner_is_checked_because_it_may_lead_later(self):
-        (member,) = self.bootstrap(1)
-        (learner,) = self.prepare(1)
+        (member,), (learner,) = self.prepare(1), self.prepare(1)
+        self.give_homes([member, learner])
+        member.start().ready()
         member.call("cluster/member/add", peerURLs=[learner.peer_url], isLearner=True)
         learner.start(f"--initial-cluster={member.initial_cluster},{learner.initial_cluster}",
                       "--initial-cluster-state=existing")
         member.wait_until("knows the learner", lambda: all(
             "clientURLs" in each for each in member.call("cluster/member/list")["members"]))
         learner.call("maintenance/status")
-        self.assertIn(f"same disk as the data of {learner.name}", self.enable(member).stderr)
+        self.assert_fails(self.try_enable(member, url="file:///proc/self/cwd/archive"),
+                          "all members need the same storage")
+
+    def test_an_unprotected_archive_needs_its_flags_once(self):
+        (member,) = self.bootstrap(1)
+        enable = ["backup", "enable", self.use(Directory(self.root)).url]
+        key = self.new_key()
+        for flags, missing in [(["--same-disk"], "--unencrypted"), ([key], "--same-disk"),
+                               (["--yes", "--same-disk"], "--unencrypted")]:
+            self.assert_fails(self.ask(member, *enable, *flags), missing)
+        self.assert_fails(self.ask(member, "backup", "status"), "backup is off")
+        for flags in ["--same-disk", "--unencrypted"], ["--keep=30d"], [key]:
+            self.ask_ok(member, *enable, *flags)
+        self.assert_fails(self.ask(member, *enable, "--key-file="), "--unencrypted")
+        self.ask_ok(member, *enable, "--key-file=", "--yes")
 
     def test_a_copy_of_the_cluster_does_not_touch_its_archive(self):
         (member,) = self.bootstrap(1)
@@ -235,8 +266,8 @@ class EnableTest(ArchiveCase):
         (self.root / "copy").rename(member.data_dir)
         member.start()
         put(member, "a", "copy")
-        member.wait_for_log("another copy of this cluster")
-        self.await_archived(member)
+        member.wait_for_log("this cluster uploads nothing")
+        self.take_over(member, "--yes")
         self.assertEqual({path: path.read_bytes() for path in self.storage.objects("*")
                           if original in str(path)}, before)
         for archive, value in [(original, "original"), (self.status(member)["archive_id"], "copy")]:
@@ -265,7 +296,7 @@ class OutageTest(ArchiveCase):
         self.await_archived(member)
         self.assertEqual(self.status(member)["gaps"], 1, "the WAL is held only up to a limit")
         damage = self.ask(member, "backup", "verify").stderr
-        good = int(re.search(r"gap from revision (\d+)", damage)[1])
+        good = int(re.search(r"revisions (\d+) to", damage)[1]) - 1
         self.assert_restore_fails(f"gap of the archive; the last good point is revision {good} ",
                                   "--to", good + 1)
         listed = self.ask_ok(member, "history", "--prefix", "a", "--since=1h")
@@ -288,7 +319,7 @@ class OutageTest(ArchiveCase):
 
     def check_loss_is_repaired(self, part, while_stopped=False):
         (member,) = self.bootstrap(1)
-        self.enable(member)
+        self.enable(member, "--interval=100ms")  # so that it lists the archive every six seconds
         put(member, "a", "1")
         self.await_archived(member)
         self.await_proof(member)

@@ -1,4 +1,4 @@
-"""Whoever meets damage in the archive, the cluster learns of it and makes up for it.
+"""The status, verify and a restore agree on what an archive has promised and lost.
 
 usage: damage_test.py --server STELED [TEST...]
 """
@@ -34,9 +34,6 @@ class DamageCase(ArchiveCase):
         return next(each for each in self.storage.objects("log")
                     if each.name.endswith(f"-{revision}"))
 
-    def notes(self):
-        return list(self.storage.path.glob("lineage/*-suspect-*"))
-
     def drill(self, *flags):
         return self.try_restore(*self.prepare(1), "--drill", *flags)
 
@@ -47,7 +44,7 @@ class DamageCase(ArchiveCase):
         self.assertEqual(self.archived_value("k", *flags), "last")
         verified = self.ask(member, "backup", "verify")
         self.assertEqual(verified.returncode, 1)
-        self.assertRegex(verified.stderr, "Error: .*(is damaged|has a gap)")
+        self.assertRegex(verified.stderr, "Error: .*revisions 3 to 3 ")
 
 
 class FindersTest(DamageCase):
@@ -60,7 +57,6 @@ class FindersTest(DamageCase):
         damaged = segment.read_bytes()
         self.assert_fails(self.ask(member, "backup", "verify"), "is damaged")
         self.assert_loss_is_known(member, key)
-        member.wait_until("removed the notes", lambda: not self.notes())
         self.assertEqual(segment.read_bytes(), damaged, "it may be the last copy")
 
     def test_verify_reads_the_log_before_the_newest_checkpoint(self):
@@ -77,7 +73,7 @@ class FindersTest(DamageCase):
         members.stop()
         truncate(self.segment())
         self.assert_fails(self.drill(), "is damaged")
-        members.start()
+        self.assert_fails(self.ask(members.start()[0], "backup", "verify"), "is damaged")
         self.assert_loss_is_known(members[0])
         successor = next(each for each in members if not each.leads())
         successor.take_leadership(members)
@@ -91,6 +87,7 @@ class FindersTest(DamageCase):
         compact(follower)
         swap(self.segment())
         self.assert_fails(self.ask(follower, "get", "k", "--at=3"), "is damaged")
+        self.ask_ok(follower, "backup", "now")
         self.assert_loss_is_known(follower)
 
     def test_a_drill_that_meets_an_old_gap(self):
@@ -110,7 +107,83 @@ class FindersTest(DamageCase):
         self.ask_ok(member, "backup", "now")
         flip_a_bit(segment)
         self.assert_fails(self.at_url("get", "k", "--at=3"), "is damaged")
+        self.assert_fails(self.ask(member, "backup", "verify"), "revisions 3 to 4")
         self.await_problem(member, "not revisions 3 to 4")
+
+
+class PromiseTest(DamageCase):
+    def setUp(self):
+        super().setUp()
+        (self.member,) = self.bootstrap(1)
+
+    def assert_lost(self, text):
+        self.assert_fails(self.at_url("verify"), text)
+        self.assert_fails(self.ask(self.member, "backup", "verify"), text)
+        self.await_problem(self.member, text)
+
+    def accept(self):
+        self.enable(self.member, "--accept-loss")
+        self.ask_ok(self.member, "backup", "status")
+        for words in [], ["--all"], [self.storage.url]:
+            self.ask_ok(self.member, "backup", "verify", *words)
+
+    def checkpoints_after(self, revision):
+        return [each for each in self.storage.objects("checkpoints")
+                if int(each.name.split("-")[2]) > revision]
+
+    def test_the_oldest_checkpoints_are_missed(self):
+        self.write_history(self.member)
+        self.ask_ok(self.member, "backup", "now")
+        for path in self.storage.objects("checkpoints")[:-1]:
+            path.unlink()
+        self.assert_lost("revisions 1 to 3 ")
+        self.accept()
+
+    def test_the_store_remembers_a_promise_that_was_deleted_too(self):
+        self.write_history(self.member)
+        self.member.stop()
+        for path in self.storage.objects("*"):
+            path.unlink()
+        self.await_problem(self.member.start(), "revisions 1 to 3 ")
+        self.assert_lost("revisions 1 to 3 ")
+
+    def test_the_last_segments_are_missed_without_a_cluster(self):
+        self.write_history(self.member)
+        self.member.stop()
+        for path in self.storage.objects("log"):
+            if path.name.endswith("-4"):
+                path.unlink()
+        for done in self.at_url("verify"), self.drill(), self.at_url("get", "k"):
+            self.assert_fails(done, "the last good point is revision 3 ")
+
+    def test_damage_behind_an_accepted_gap_is_reported(self):
+        self.write_history(self.member)
+        self.ask_ok(self.member, "backup", "now")
+        self.segment().unlink()
+        self.assert_lost("revisions 3 to 3 ")
+        self.accept()
+        for value in "later", "latest":
+            self.put_archived(self.member, "k", value)
+        ends_of_the_gap = self.checkpoints_after(2)
+        self.ask_ok(self.member, "backup", "now")
+        for path in ends_of_the_gap:
+            flip_a_bit(path)
+        self.assert_lost("revisions 4 to 5 ")
+        self.accept()
+
+    def test_what_prune_removes_is_no_loss(self):
+        self.write_history(self.member)
+        first = self.storage.objects("checkpoints")[0]
+
+        def prune():
+            put(self.member, "k", "v")
+            self.ask_ok(self.member, "backup", "now")
+            return self.at_url("prune", "--keep=1s", "--yes").returncode == 0 and not first.exists()
+
+        self.member.wait_until("had a part pruned", prune)
+        self.assertEqual(self.ask_ok(self.member, "backup", "now").stderr.count("revisions"), 0)
+        for words in [], [self.storage.url]:
+            self.ask_ok(self.member, "backup", "verify", *words)
 
 
 class ObjectsTest(DamageCase):
@@ -127,20 +200,21 @@ class ObjectsTest(DamageCase):
                 damage(max(paths, key=os.path.getsize) if part == "chunks" else paths[-1])
                 found_ms = time.time() * 1000
                 self.assertIn("is damaged", self.at_url("get", "k").stderr, value)
+                self.assert_fails(self.ask(member, "backup", "verify"), "is damaged")
                 self.await_proof(member, found_ms)
-                member.wait_until("removed the notes", lambda: not self.notes())
+                self.await_no_problem(member)
                 done = self.at_url("get", "k", "--print-value-only")
                 self.assertEqual((done.stdout.strip(), done.stderr), (value, ""))
-                self.ask_ok(member, "backup", "status")
 
 
 class NoDamageTest(DamageCase):
-    def test_a_wrong_key_leaves_no_note(self):
+    def test_a_wrong_key_is_no_damage(self):
         (member,) = self.bootstrap(1)
         self.write_history(member, self.new_key())
         member.stop()
         self.assert_fails(self.drill(self.new_key("wrong")), "another key")
-        self.assertEqual(self.notes(), [])
+        done = self.at_url("verify", f"--key-file={self.root}/wrong", "-w", "json")
+        self.assertIn('"damaged":false', done.stdout)
 
     def test_what_only_the_reader_saw_changes_nothing(self):
         (member,) = self.bootstrap(1)
@@ -150,10 +224,11 @@ class NoDamageTest(DamageCase):
         whole = segment.read_bytes()
         flip_a_bit(segment)
         self.assert_fails(self.drill(), "is damaged")
-        self.assertEqual(len(self.notes()), 1)
         segment.write_bytes(whole)
         checkpoints = self.storage.objects("checkpoints")
-        member.start().wait_until("removed the note", lambda: not self.notes())
+        restored_ms = time.time() * 1000
+        self.enable(member.start().ready())
+        self.await_proof(member, restored_ms)
         self.ask_ok(member, "backup", "status")
         self.assertEqual(self.status(member)["gaps"], 0)
         self.assertEqual(self.storage.objects("checkpoints"), checkpoints)
@@ -173,13 +248,7 @@ class RightsTest(DamageCase):
         done = self.ask(self.member, "backup", "verify", "-w", "json")
         self.assert_fails(done, "AccessDenied")
         self.assertIn('"damaged":false', done.stdout)
-        self.assertEqual([name for name in self.s3.puts if "-suspect-" in name], [])
-
-    def test_verify_tells_the_cluster_although_it_may_not_write(self):
-        self.s3.rule = lambda _method, key, _: "-suspect-" in key and (403, "AccessDenied")
-        self.s3.objects[self.name] = b"damaged"
-        self.assert_fails(self.ask(self.member, "backup", "verify"), "cannot leave a note")
-        self.assert_loss_is_known(self.member)
+        self.ask_ok(self.member, "backup", "status")
 
 
 if __name__ == "__main__":

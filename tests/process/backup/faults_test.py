@@ -174,7 +174,7 @@ class FaultsTest(ArchiveCase):
         put(behind, "k", "last")
         self.await_archived(behind)
         self.assertEqual(self.status(behind)["gaps"], 1)
-        self.assert_fails(self.ask(behind, "backup", "verify"), "gap from revision 101")
+        self.assert_fails(self.ask(behind, "backup", "verify"), "revisions 102 to ")
         self.assertEqual(self.archived_value("k"), "last")
 
     def test_losing_all_disks_loses_at_most_the_interval(self):

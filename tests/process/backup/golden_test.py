@@ -64,6 +64,11 @@ class GoldenTest(ArchiveCase):
         self.large = {"large": "compressed " * 100}
         self.check("packed_txn.tar.gz", [])
 
+    def test_a_promise(self):
+        self.check("promise.tar.gz", [])
+        self.storage.objects("log")[-1].unlink()
+        self.assert_fails(self.at_url("verify"), "lacks entries")
+
     def test_format_2(self):
         (self.root / "key").write_text(KEY)
         self.check("format2.tar.gz", [f"--key-file={self.root}/key"])

@@ -5,14 +5,14 @@ usage: lineage_test.py --server STELED --clock-library FILE --release STELED_OF_
 
 import json
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
 import unittest
 
 from archive_case import ArchiveCase, compact, contents, flip_a_bit, now, option, put, revision_of
-from members import start_all
-from storages import Directory
+from storages import MockS3
 
 
 class LineageCase(ArchiveCase):
@@ -58,74 +58,118 @@ class CopiesTest(LineageCase):
             member.stop()
         return followers
 
-    def test_a_copy_that_starts_first_leaves_the_archive_to_the_original(self):
+    def files(self):
+        return {path: path.read_bytes() for path in self.storage.path.glob("[!.]*/**/*")
+                if path.is_file()}
+
+    def assert_uploads_nothing(self, member, reason):
+        self.await_problem(member, reason)
+        self.assertIn(f"enable {self.storage.url} --take-over", self.ask(member, "status").stdout)
+        self.assertEqual(self.ask(member, "status").returncode, 1)
+        self.assert_fails(self.try_enable(member), reason)
+
+    def copy_exactly(self, member):
+        """The member goes on with its open files, and the copy gets the directories' identity."""
+        (clone,) = self.prepare(1)
+        member.data_dir.rename(clone.data_dir)
+        for path in [each for each in clone.data_dir.glob("**/*") if each.is_file()]:
+            shutil.copy2(path, self.root / "file")
+            path.rename(self.root / f"open-{path.stat().st_ino}")
+            (self.root / "file").rename(path)
+        return clone
+
+    def test_no_copy_of_a_stopped_production_touches_its_url(self):
         member = self.production()
-        clone = self.stop_and_copy(member).start()
-        self.await_states("superseded", "production")
-        self.assertIn("moved or copied", self.at_url("get", "k").stderr)
-        member.start()
-        own, copied = self.await_states("production", "copy")
-        self.put_archived(clone, "k", "experiment")
-        self.assertEqual(self.archived_value("k"), "production")
-        self.await_problem(clone, "--take-over")
-        clone.stop()
-        self.assert_fails(self.at_url("prune", "--archive-id", own, "--yes"), "last copy")
-        self.assertIn("would remove", self.at_url("prune", "--archive-id", copied).stdout)
-        self.assertIn("Removed", self.at_url("prune", "--archive-id", copied, "--yes").stdout)
+        self.ask_ok(member, "snapshot", "save", self.root / "snapshot")
+        self.put_archived(member, "k", "last")
+        moved, forced = self.stop_and_copy(member), self.stop_and_copy(member)
+        before = self.files()
+        for copy, reason in [(self.restore_snapshot(), "was restored"),
+                             (self.restore(), "was restored"),
+                             (moved.start(), "moved or copied"),
+                             (forced.start("--force-new-cluster"), "--force-new-cluster")]:
+            put(copy.ready(), "k", "rehearsal")
+            self.assert_uploads_nothing(copy, reason)
+            self.enable(copy, url=f"file://{copy.data_dir}-archive")
+            copy.stop()
+        self.assertEqual(self.files(), before)
+        self.assertEqual(self.archived_value("k"), "last")
+        self.put_archived(member.start().ready(), "k", "again")
         self.await_states("production")
 
-    def test_so_does_one_that_reaches_the_url_under_another_leader(self):
+    def test_a_take_over_stops_the_former_production(self):
+        lost = self.production()
+        lost.stop()
+        restored = self.take_over(self.restore())
+        self.put_archived(restored, "k", "restored")
+        put(lost.start().ready(), "k", "stale")
+        self.assert_uploads_nothing(lost, "has used its URL")
+        former, own = self.await_states("superseded", "production")
+        self.assertEqual(self.archived_value("k"), "restored")
+        self.assertEqual(self.archived_value("k", "--archive-id", former), "production")
+        self.ask_ok(lost, "backup", "disable")
+        self.ask_ok(restored, "backup", "status")
+        self.assert_fails(self.at_url("prune", "--archive-id", own, "--yes"), "last copy")
+        self.assertIn("Removed", self.at_url("prune", "--archive-id", former, "--yes").stdout)
+
+    def test_an_exact_copy_stops_both_writers(self):
+        self.use(MockS3(self.root))
+        member = self.production()
+        self.await_proof(member)
+        clone = self.copy_exactly(member)
+        put(clone.start().ready(), "k", "experiment")
+        for each in member, clone:
+            self.await_problem(each, "has used its URL")
+        (own,) = self.await_states("disputed")
+        shared = re.search(r"index:\d+$", self.assert_restore_fails("--archive-id").strip())[0]
+        self.assertEqual(self.archived_value("k", "--archive-id", own, "--at", shared),
+                         "production")
+        self.take_over(clone)
+        self.assertEqual(self.archived_value("k"), "experiment")
+
+    def test_a_disk_that_was_rolled_back_does_not_extend_the_archive(self):
+        member = self.production()
+        member.stop()
+        old = shutil.copytree(member.data_dir, self.root / "old")
+        self.put_archived(member.start().ready(), "k", "newer")
+        member.stop()
+        for path in [each for each in member.data_dir.glob("**/*") if each.is_file()]:
+            path.unlink()
+        shutil.copytree(old, member.data_dir, dirs_exist_ok=True)
+        put(member.start().ready(), "k", "stale")
+        self.assert_uploads_nothing(member, "has used its URL")
+        (own,) = self.await_states("disputed")
+        self.assertEqual(self.archived_value("k", "--archive-id", own), "newer")
+        self.assert_fails(self.at_url("prune", "--archive-id", own, "--yes"), "last copy")
+
+    def test_an_unrelated_cluster_needs_a_take_over(self):
+        first = self.production()
+        (other,) = self.bootstrap(1)
+        put(other, "k", "other")
+        self.assert_fails(self.try_enable(other), "the URL has another archive")
+        self.assert_fails(self.ask(other, "backup", "status"), "backup is off")
+        self.take_over(other)
+        self.assertEqual(self.archived_value("k"), "other")
+        self.await_problem(first, "has used its URL")
+
+    def test_copied_directories_stay_stopped_under_another_leader(self):
         members = self.bootstrap(3)
         self.enable(members[0])
         for member in members:
             self.await_place(member)
         self.put_archived(members[0], "k", "production")
         self.stop_followers_first(members)
-        away = self.storage.path.rename(self.root / "away")
         for member in members:
             copy = shutil.copytree(member.data_dir, f"{member.data_dir}-copy")
             member.flags.append(f"--data-dir={copy}")
-        followers = self.stop_followers_first(members.start())
-        away.rename(self.storage.path)
-        start_all(followers)
-        self.await_states("superseded", "production")
-        for member in members:
-            member.stop()
-            member.flags.pop()
-        members.start()
-        self.await_states("production", "copy")
-
-    def test_former_directories_do_not_displace_a_moved_cluster_with_writes(self):
-        former = self.production()
-        self.put_archived(self.stop_and_copy(former).start(), "k", "moved")
-        former.start()
-        self.await_states("disputed", "disputed")
-        self.assert_restore_fails("choose one with --archive-id")
-
-    def test_a_copy_is_no_move_if_the_original_ran_too_briefly_to_upload(self):
-        member = self.production()
-        self.enable(member, "--interval=1h")  # so that a claim takes seconds
-        clone = self.stop_and_copy(member)
-        member.start().wait_until("claimed", lambda: any(self.storage.path.glob("claims/[!.]*")))
-        put(member, "k", "newer")
-        member.end()
-        clone.start()
-        self.await_states("disputed", "disputed")
-
-    def test_an_owner_that_may_be_a_copy_calls_no_other_one_a_copy(self):
-        members = [self.production()]
-        other = self.stop_and_copy(members[0])
-        members[0].start().ready()
-        for _ in range(2):
-            members.append(self.add(members))
-        followers = self.stop_followers_first(members)
-        for member in followers:  # as in a directory of release 0.5.0
-            (member.data_dir / "member/store/PLACE").unlink(missing_ok=True)
-        start_all(followers)
-        self.put_archived(followers[0], "k", "newer")
-        other.start()
-        followers[0].wait_until("objected", lambda: any(self.storage.path.glob("*/*-disputed-*")))
-        self.await_states("disputed", "disputed")
+        self.await_problem(members.start()[0], "moved or copied")
+        added = self.add(members, *self.prepare(1))
+        added.take_leadership([*members, added])
+        put(added, "k", "copy")
+        self.await_problem(added, f"{added.name}: this cluster uploads nothing")
+        self.assertEqual(self.archived_value("k"), "production")
+        self.take_over(added)
+        self.assertEqual(self.archived_value("k"), "copy")
 
     def test_a_follower_that_was_moved_continues_the_archive(self):
         members = self.bootstrap(3)
@@ -141,36 +185,6 @@ class CopiesTest(LineageCase):
         self.put_archived(moved, "k", "as the leader")
         self.await_states("production")
 
-    def test_a_stale_copy_does_not_supersede_a_stopped_production(self):
-        member = self.production()
-        clone = self.stop_and_copy(member)
-        member.start()
-        self.put_archived(member, "k", "newer")
-        member.stop()
-        away = self.storage.path.rename(self.root / "away")
-        clone.start()
-        for _ in range(30):  # so that only the entries tell which one is stale
-            put(clone, "k", "stale")
-        away.rename(self.storage.path)
-        self.await_archived(clone)
-        self.assert_restore_fails("choose one with --archive-id")
-        own, _ = self.await_states("disputed", "disputed")
-        self.await_problem(clone, "--take-over")
-        self.assert_fails(self.at_url("prune", "--archive-id", own, "--yes"), "last copy")
-
-    def test_a_lost_cluster_that_returns_is_disputed_until_one_takes_over(self):
-        lost = self.production()
-        lost.stop()
-        restored = self.restore()
-        self.put_archived(restored, "k", "restored")
-        lost.start()
-        self.await_states("disputed", "disputed")
-        self.assert_restore_fails("choose one with --archive-id")
-        self.await_problem(restored, "--take-over")
-        self.enable(restored, "--take-over")
-        self.put_archived(lost, "k", "stale")
-        self.assertEqual(self.archived_value("k"), "restored")
-
     def test_a_drill_writes_nothing(self):
         self.production().stop()
         before = set(self.storage.path.glob("**/*"))
@@ -178,7 +192,8 @@ class CopiesTest(LineageCase):
         self.assertEqual(contents(drill), {"k": "production"})
         (self.root / "alias").symlink_to(self.storage.path)
         for url in self.storage.url, f"file://{self.root}/alias":
-            self.assert_fails(self.ask(drill, "backup", "enable", url), "--drill")
+            self.assert_fails(self.try_enable(drill, "--take-over", url=url), "--drill")
+            self.assertNotEqual(self.try_enable(drill, url=url).returncode, 0)
         drill.stop()
         self.assertEqual(set(self.storage.path.glob("**/*")), before)
 
@@ -186,8 +201,8 @@ class CopiesTest(LineageCase):
         self.production().stop()
         drill = self.restore("--drill")
         put(drill, "k", "drill")
-        for flags in [], ["--take-over"]:
-            self.ask_ok(drill, "backup", "enable", f"file://{self.root}/own", *flags)
+        for flags in [], [self.new_key()]:
+            self.enable(drill, *flags, url=f"file://{self.root}/own")
         drill.stop()
         shutil.copytree(self.root / "own", self.storage.path, dirs_exist_ok=True)
         self.assertEqual(self.archived_value("k"), "production")
@@ -209,7 +224,8 @@ class KeysTest(LineageCase):
         self.enable(member, key)
         self.enable(member, "--keep=99h")
         member.stop()
-        restored = self.restore(key, "--to=2")
+        restored = self.restore(key, "--to=2").ready()
+        self.ask_ok(restored, "backup", "enable", self.storage.url, "--take-over")
         self.put_archived(restored, "k", "secret")
         self.assert_fails(self.at_url("get", "k", retired), "another key")
         self.assertEqual(self.archived_value("k", key), "secret")
@@ -226,9 +242,9 @@ class KeysTest(LineageCase):
         self.assertIn("backup is off",
                       self.try_restore(other, retired, "--archive-id", first).stderr)
         restored = self.restore_snapshot()
-        self.await_problem(restored, "key that was replaced")
+        self.assert_fails(self.try_enable(restored.ready(), "--take-over"), "key that was replaced")
         self.await_states("superseded", "production")
-        self.enable(restored, key)
+        self.take_over(restored, key)
 
     def test_the_newest_key_opens_the_line_after_a_restore_and_prune(self):
         member = self.production(self.new_key())
@@ -236,9 +252,7 @@ class KeysTest(LineageCase):
         key = self.new_key()
         self.enable(member, key)
         member.stop()
-        restored = self.restore(key, "--to=2")
-        self.enable(restored, key)
-        restored.stop()
+        self.take_over(self.restore(key, "--to=2"), key).stop()
         first, middle, _ = self.await_states("superseded", "superseded", "production")
         self.assertIn("Removed", self.at_url("prune", key, "--archive-id", middle, "--yes").stdout)
         self.assertEqual(self.archived_value("k", key, "--at=2"), "production")
@@ -260,8 +274,10 @@ class FormerArchiveTest(LineageCase):
             revision, moment = put(member, "k", url + flag), now()
             put(member, "k", "bad")
             compact(member)
-            self.ask_ok(member, "backup", "enable", url, flag)
+            self.enable(member, flag, "--interval=1h", url=url)
             access = [key] if flag == key else []
+            if url != self.storage.url:
+                access += ["--archive-id", self.await_states(*["superseded"] * 3)[-1]]
             for point in revision, moment:
                 self.assertEqual(self.archived_value("k", *access, "--at", point), url + flag)
 
@@ -278,18 +294,19 @@ class FormerArchiveTest(LineageCase):
     def test_verify_all_reads_it(self):
         member = self.production()
         segment = self.storage.objects("log")[-1]
+        former = self.status(member)["archive_id"]
         self.enable(member, "--take-over")
         member.stop()
         self.assertIn("intact", self.at_url("verify", "--all").stdout)
         for damage in flip_a_bit, pathlib.Path.unlink:
             damage(segment)
-            self.assert_fails(self.at_url("verify", "--all"), "earlier archive")
+            self.assert_fails(self.at_url("verify", "--all"), f"2 to 2 of archive {former}")
 
     def test_a_former_key_opens_another_family(self):
         retired, key = self.new_key("retired"), self.new_key()
         self.production(retired).stop()
         (other,) = self.await_states("production")
-        self.enable(self.production(retired), key)
+        self.enable(self.production(retired, "--take-over"), key)
         self.assertEqual(self.archived_value("k", key, "--archive-id", other), "production")
 
     def test_enable_warns_if_its_key_is_gone(self):
@@ -309,10 +326,6 @@ class LostHistoryTest(LineageCase):
         self.put_archived(member, "k", "later")
         return member, segment
 
-    def await_no_problem(self, member):
-        member.wait_until("reported no problem",
-                          lambda: self.ask(member, "backup", "status").returncode == 0)
-
     def test_an_old_segment_is_a_problem_until_the_loss_is_accepted(self):
         member, segment = self.write_history()
         self.ask_ok(member, "backup", "now")
@@ -322,6 +335,9 @@ class LostHistoryTest(LineageCase):
         self.assertIn("--accept-loss", self.ask_ok(member, "backup", "now").stderr)
         self.enable(member, "--accept-loss")
         self.await_no_problem(member)
+        self.ask_ok(member, "backup", "verify", "--all")
+        member.stop()
+        self.assertIn("intact", self.at_url("verify", f"--key-file={self.root}/key").stdout)
 
     def test_the_schedule_reads_ancestors(self):
         member, segment = self.write_history()
@@ -335,57 +351,57 @@ class LostHistoryTest(LineageCase):
 
 
 class OldSettingsTest(LineageCase):
-    def restore_from_before(self, *words):
+    def restore_from_before(self, *flags, url=None):
         member = self.production("--keep=1h")
         self.ask_ok(member, "snapshot", "save", self.root / "snapshot")
-        self.ask_ok(member, "backup", "enable", *words)
+        self.enable(member, *flags, url=url)
         member.stop()
-        return self.restore_snapshot()
+        return self.restore_snapshot().ready()
 
     def test_a_snapshot_does_not_return_to_a_former_url(self):
-        restored = self.restore_from_before(f"file://{self.root}/newer")
-        self.await_problem(restored, "URL that was replaced")
-        self.await_states("production")
-        self.ask_ok(restored, "backup", "enable", f"file://{self.root}/newer")
+        newer = f"file://{self.root}/newer"
+        restored = self.restore_from_before(url=newer)
+        self.await_problem(restored, "was restored")
+        self.await_states("superseded")
+        self.assert_fails(self.try_enable(restored, url=newer), "--take-over")
+        self.enable(restored, "--take-over", url=newer)
 
-    def test_a_snapshot_reports_its_shorter_retention(self):
-        restored = self.restore_from_before(self.use(Directory(self.root)).url, "--keep=99h")
-        self.await_problem(restored, "--keep 99h")
-        self.assertNotIn("keeps less", self.enable(restored, "--keep=50h").stderr)
+    def test_a_snapshot_does_not_bring_a_shorter_retention_back(self):
+        restored = self.restore_from_before("--keep=99h")
+        self.assert_fails(self.try_enable(restored, "--take-over"), "--keep 99h")
+        self.take_over(restored, "--keep=50h")
 
-    def test_only_a_cluster_that_lacks_nothing_comes_back_as_production(self):
+    def test_a_former_url_is_neither_restored_nor_used_unasked(self):
         member = self.production()
-        self.assertNotIn("not recorded", self.leave_and_return(member).stderr)
-        self.await_states("superseded", "production")
-        clone = self.stop_and_copy(member)
-        member.start()
-        self.put_archived(member, "k", "newer")
+        self.enable(member, "--interval=1h")
         member.stop()
-        clone.start()
-        self.leave_and_return(clone)
-        self.assert_restore_fails("choose one with --archive-id")
+        put(member.start().ready(), "k", "before the move")
+        self.ask_ok(member, "backup", "disable")
+        self.enable(member, url=f"file://{self.root}/newer")
+        self.assert_restore_fails("has moved to another URL")
+        self.assert_fails(self.try_enable(member), "--take-over")
+        put(member, "k", "back")
+        self.take_over(member)
+        self.assertEqual(self.archived_value("k"), "back")
 
-    def leave_and_return(self, member):
-        left = self.ask_ok(member, "backup", "enable", f"file://{member.data_dir}-archive")
-        self.enable(member)
-        return left
-
-    def test_leaving_a_dead_url_says_what_it_lacks(self):
+    def test_leaving_a_dead_url_needs_a_confirmation(self):
         member = self.production()
         self.storage.fail()
         put(member, "k", "unsent")
-        warnings = self.ask_ok(member, "backup", "enable", f"file://{self.root}/newer").stderr
-        self.assertIn("lacks the last writes", warnings)
-        self.assertIn("not recorded", warnings)
+        newer = f"file://{self.root}/newer"
+        self.assert_fails(self.try_enable(member, url=newer), "cannot record the move")
+        self.assertIn("lacks the last writes", self.enable(member, "--yes", url=newer).stderr)
 
 
 class LineTest(LineageCase):
     def test_a_restore_does_not_return_to_a_former_url(self):
         member = self.production()
-        self.ask_ok(member, "backup", "enable", f"file://{self.root}/newer")
+        self.enable(member, url=f"file://{self.root}/newer")
         member.stop()
+        (former,) = self.await_states("superseded")
         (restored,) = self.prepare(1)
-        self.assertIn("moved to another URL", self.try_restore(restored).stderr)
+        self.assertIn("moved to another URL",
+                      self.try_restore(restored, "--archive-id", former).stderr)
         restored.start()
         self.assertEqual(contents(restored), {"k": "production"})
         self.assertNotIn("interval_ms", restored.call("stele/report").get("backup", {}))
@@ -401,7 +417,6 @@ class LineTest(LineageCase):
             done = self.try_restore(each, key, *flags)
             self.assertEqual(done.returncode, 0, done.stderr)
             flags = done.stderr.split("other members with:")[1].splitlines()[0].split()
-            self.assertIn("--mark-compacted", flags)
             clusters.add(done.stdout.split()[-1])
         self.assertEqual(len(clusters), 1)
 
@@ -422,14 +437,13 @@ class LineTest(LineageCase):
             self.enable(member, key)
             write(name)
         member.stop()
-        member.start("--force-new-cluster")
+        self.take_over(member.start("--force-new-cluster"))
         write("forced")
-        self.assertNotIn("the member lacked", member.log())
         abandoned = self.put_archived(member, "k", "bad")
         for _ in range(2):
             seen = self.put_archived(member, "other", "y")
             member.stop()
-            member = self.restore(key, "--to", max(values))
+            member = self.take_over(self.restore(key, "--to", max(values)))
             self.assertGreater(revision_of(member), seen)
         write("restored")
         for revision, value in values.items():
@@ -453,9 +467,9 @@ class LineTest(LineageCase):
         (self.root / "behind").rename(member.data_dir)
         for flags in ["--force-new-cluster"], []:
             put(member.start(*flags).ready(), "other", "x")
-            self.await_problem(member, f"--archive-id {former}")
+            self.assert_fails(self.try_enable(member, "--take-over"), f"--archive-id {former}")
             member.stop()
-        self.enable(member.start().ready(), "--yes")
+        self.take_over(member.start(), "--yes")
         self.put_archived(member, "other", "y")
         self.ask_ok(member, "backup", "status")
         self.assertEqual(self.archived_value("k", "--archive-id", former), "later")
@@ -468,12 +482,14 @@ class LineTest(LineageCase):
         self.enable(member, key)
         member.stop()
         restored = self.restore_snapshot()
-        self.await_problem(restored, "before its backup was encrypted")
+        self.assert_fails(self.try_enable(restored.ready(), "--take-over"),
+                          "before its backup was encrypted")
         plain, _ = self.await_states("superseded", "production")
-        self.enable(restored, key)
+        self.take_over(restored, key)
         self.assertEqual(self.archived_value("k", key), "production")
         restored.stop()
-        self.put_archived(self.restore(key, "--archive-id", plain, "--to=2"), "k", "secret")
+        self.put_archived(self.take_over(self.restore(key, "--archive-id", plain, "--to=2")),
+                          "k", "secret")
         self.assertEqual(self.archived_value("k", key), "secret")
 
     def test_disable_uploads_the_last_writes(self):
@@ -482,6 +498,15 @@ class LineTest(LineageCase):
         put(member, "k", "last")
         self.ask_ok(member, "backup", "disable")
         self.assertEqual(self.archived_value("k"), "last")
+
+    def test_disable_refuses_to_lose_the_last_writes(self):
+        member = self.production()
+        self.storage.fail()
+        put(member, "k", "unsent")
+        self.assert_fails(self.ask(member, "backup", "disable"), "backup stays on")
+        self.assertTrue(self.status(member)["enabled"])
+        self.assertIn("ends at revision 2 of 3",
+                      self.ask_ok(member, "backup", "disable", "--yes").stderr)
 
     def test_a_time_means_the_same_everywhere_after_a_wrong_clock(self):
         member = self.production()
@@ -511,9 +536,8 @@ class PreviousReleaseTest(LineageCase):
     def test_taking_over_supersedes_its_dead_archives(self):
         self.production(binary=option("--release")).stop()
         (dead,) = self.await_states("production")
-        member = self.production()
+        member = self.production("--take-over")
         self.put_archived(member, "k", "alive")
-        self.enable(member, "--take-over")
         self.assertEqual(self.archived_value("k"), "alive")
         self.assertIn("Removed", self.at_url("prune", "--archive-id", dead, "--yes").stdout)
 

@@ -13,7 +13,7 @@ import unittest
 import unittest.mock
 import urllib.parse
 
-from archive_case import ArchiveCase, flip_a_bit, put
+from archive_case import UNPROTECTED, ArchiveCase, flip_a_bit, put
 from etcdctl_cluster import free_ports
 from storages import ACCESS_KEY, SECRET_KEY, Directory, MockS3, S3SigV4Auth
 from tls_certificates import Authority
@@ -71,7 +71,7 @@ class ProofTest(ArchiveCase):
         for member in members:
             member.count("nothing")
         self.run_ok(f"--endpoints={members[0].address},{members[1].address}", "backup", "enable",
-                    self.use(Directory(self.root)).url)
+                    self.use(Directory(self.root)).url, *UNPROTECTED)
         unchecked = f"{members[1].name} was not checked"
         self.assertIn(unchecked, self.ask(members[0], "backup", "status").stderr)
         self.assertNotIn("not checked", self.ask(members[1], "backup", "status").stderr)
@@ -93,6 +93,8 @@ class BucketTest(ArchiveCase):
         put(self.member, "large", os.urandom(50_000).hex())
         self.member.wait_until("reported that", lambda: put(self.member, "k", "v") and any(
             "does not expire" in each for each in self.status(self.member).get("problems", [])))
+        self.member.wait_until("kept too much", lambda: put(self.member, "k", "v") and (
+            "would remove" in self.at_url("prune", "--keep=1s").stdout))
         self.assertIn("refuses to delete", self.enable(self.member).stderr)
         self.ask_ok(self.member, "backup", "now")
         first = self.status(self.member)["archive_id"]
@@ -203,9 +205,6 @@ class CredentialsTest(ArchiveCase):
             self.put_archived(member, "k", session)
         self.assertNotIn(SECRET_KEY, member.log())
 
-    def try_enable(self, member, *flags):
-        return self.ask(member, "backup", "enable", self.storage.url, *self.storage.flags, *flags)
-
     def test_the_profile_gives_the_region_and_the_endpoint(self):
         endpoint = self.storage.flags.pop().split("=")[1]
         with open(self.root / "config", "a") as profile:
@@ -221,7 +220,7 @@ class CredentialsTest(ArchiveCase):
         self.use(MockS3(self.root, tls_pair=authority.issue("s3", "s3")))
         self.assert_fails(self.try_enable(self.start()), "certificate")
         for name in "SSL_CERT_FILE", "AWS_CA_BUNDLE":
-            self.enable(self.start(**{name: str(authority.certificate)}))
+            self.enable(self.start(**{name: str(authority.certificate)}), "--take-over")
 
     def test_the_default_profile_comes_before_the_only_one_with_keys(self) -> None:
         keys = f"aws_access_key_id = {ACCESS_KEY}\naws_secret_access_key = {SECRET_KEY}\n"

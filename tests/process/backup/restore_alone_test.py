@@ -46,8 +46,26 @@ class RestoreAloneTest(MembersTest):
         first.stop()
         self.assertEqual([restore(first, "a"), restore(first, "b")], [0, 1])
         self.assertEqual(first.start().count("later"), 3)
+        self.assertEqual(restore(second, "a"), 1, "a new volume")
         self.assertEqual(restore(second, "b"), 0)
         self.assertGreater(int(second.start().ready().fill("new", 1)), int(seen))
+
+    def test_each_restore_of_several_members_is_above_the_last(self):
+        seen = 2
+        for _ in range(2):
+            members = self.prepare(3)
+            for each in members:
+                self.stele("snapshot", "restore", self.root / "snapshot", f"--name={each.name}",
+                           f"--data-dir={each.data_dir}",
+                           f"--initial-cluster={each.initial_cluster}",
+                           f"--initial-advertise-peer-urls={each.peer_url}").check_returncode()
+            members.start()
+            self.assertGreater(int(members[0].fill("first", 1)), seen)
+            seen = int(members[1].fill("later", 3))
+            self.assertEqual({each.count("kept") for each in members}, {1})
+            self.assertEqual(len({each.call("maintenance/hashkv", revision=seen)["hash"]
+                                  for each in members}), 1)
+            members.stop()
 
     def test_at_most_one_serves_if_they_start_at_once(self):
         for member in self.members:

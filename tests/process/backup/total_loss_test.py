@@ -43,7 +43,7 @@ class AuthoritiesTest(TotalLossCase):
         member = self.init()
         for value in "first", "second":
             self.key.write_text(f"the {value} key of the golden archive, which protects nothing")
-            self.stele("backup", "enable", *archive)
+            self.stele("backup", "enable", "--same-disk", *archive)
             self.stele("put", "k", value)
             self.stele("put", "other", value)
             self.stele("backup", "now")
@@ -66,13 +66,13 @@ class AuthoritiesTest(TotalLossCase):
     def test_verify_notices_deleted_cas(self):
         archive = [f"file://{self.root}/archive", f"--key-file={self.key}"]
         self.init()
-        self.stele("backup", "enable", *archive, "--interval=1h")
+        self.stele("backup", "enable", "--same-disk", *archive, "--interval=1h")
         self.assertIn("holds the CAs", self.stele("backup", "now"))
         [folder] = self.root.glob("archive/*/authorities")
         folder.rename(self.root / "deleted")
         folder.touch()  # so that the leader cannot upload them again yet
         self.assertIn("lacks the CAs", self.stele("backup", "verify", code=1))
-        self.assertIn("lacks the CAs", self.stele("backup", "verify", *archive))
+        self.assertIn("lacks the CAs", self.stele("backup", "verify", *archive, code=1))
         folder.unlink()
         for remedy in ["now"], ["enable", *archive, "--include-cas=false"]:
             self.stele("backup", *remedy)
@@ -82,40 +82,42 @@ class AuthoritiesTest(TotalLossCase):
     def test_withdrawn_consent_stays_withdrawn(self):
         archive = [f"file://{self.root}/archive", f"--key-file={self.key}"]
         member = self.init()
-        self.stele("backup", "enable", *archive, "--interval=200ms")
+        self.stele("backup", "enable", "--same-disk", *archive, "--interval=200ms")
         self.stele("put", "k", "early")
-        self.stele("backup", "enable", *archive, "--include-cas=false")
+        self.stele("backup", "enable", "--same-disk", *archive, "--include-cas=false")
         member.stop()
         member.wipe()
         (self.root / "env").touch()
         self.stele("snapshot", "restore", *archive, "--to=2", f"--data-dir={member.data_dir}",
                    files=self.root)
         member.start().ready()
+        self.stele("backup", "enable", *archive, "--take-over")
         self.assertNotIn("holds the CAs", self.stele("backup", "now"))
 
     def test_a_snapshot_file_does_not_bring_the_consent_back(self):
         archive = [f"file://{self.root}/archive", f"--key-file={self.key}"]
         member = self.init()
-        self.stele("backup", "enable", *archive, "--interval=200ms")
+        self.stele("backup", "enable", "--same-disk", *archive, "--interval=200ms")
         self.stele("snapshot", "save", "snapshot")
-        self.stele("backup", "enable", *archive, "--include-cas=false")
+        self.stele("backup", "enable", "--same-disk", *archive, "--include-cas=false")
         member.stop()
         member.wipe()
         (self.root / "env").touch()
         self.stele("snapshot", "restore", "snapshot", f"--data-dir={member.data_dir}",
                    files=self.root)
         member.start().ready()
-        member.wait_for_log("would upload its CAs")
-        self.stele("backup", "enable", *archive, "--include-cas=false")
+        self.assertIn("would upload its CAs",
+                      self.stele("backup", "enable", *archive, "--take-over", code=1))
+        self.stele("backup", "enable", *archive, "--take-over", "--include-cas=false")
         self.assertNotIn("holds the CAs", self.stele("backup", "now"))
 
     def test_an_early_point_gets_the_newest_cas_and_revocations_after_consent(self):
         archive = [f"file://{self.root}/archive", f"--key-file={self.key}"]
         member = self.init()
-        self.stele("backup", "enable", *archive, "--interval=200ms", "--include-cas=false")
-        self.assertIn("lacks the CAs", self.stele("backup", "enable", *archive))
+        self.stele("backup", "enable", "--same-disk", *archive, "--interval=200ms", "--include-cas=false")
+        self.assertIn("lacks the CAs", self.stele("backup", "enable", "--same-disk", *archive))
         self.assertEqual(list(self.root.glob("archive/*/authorities")), [])
-        self.stele("backup", "enable", *archive, "--include-cas")
+        self.stele("backup", "enable", "--same-disk", *archive, "--include-cas")
         self.stele("user", "add", "app", "--no-password")
         self.stele("user", "grant-role", "app", "root")
         self.stele("put", "k", "early")
@@ -140,7 +142,7 @@ class AuthoritiesTest(TotalLossCase):
     def test_an_early_point_gets_the_newest_users(self):
         archive = [f"file://{self.root}/archive", f"--key-file={self.key}"]
         member = self.init()
-        self.stele("backup", "enable", *archive, "--interval=200ms")
+        self.stele("backup", "enable", "--same-disk", *archive, "--interval=200ms")
         self.stele("role", "add", "ops")
         for key in "k", "withdrawn":
             self.stele("role", "grant-permission", "ops", "read", key)
@@ -170,7 +172,7 @@ class AuthoritiesTest(TotalLossCase):
             self.assertIn("early", self.stele("get", "k", files=admitted))
             self.assertNotEqual(self.run_client("stele", "get", "k", files=refused).returncode, 0)
             self.stele("cert", "renew", admitted)
-            self.stele("backup", "now")
+            self.stele("backup", "enable", *archive, "--take-over")
 
 
 class RunbookCase(TotalLossCase):
@@ -205,7 +207,8 @@ class RunbookCase(TotalLossCase):
         text = re.sub(r"\\\n|runuser -u stele -- |-o stele ", "", text)
         for hosts, line in re.findall(r"(?m)^ +(all|host\d)\$ (.*)", text):
             for member in members if hosts == "all" else [members[int(hosts[-1]) - 1]]:
-                places = {"s3://bucket/prod": shlex.join([storage.url, *restore_flags]),
+                flags = restore_flags if "snapshot restore" in line else []
+                places = {"s3://bucket/prod": shlex.join([storage.url, *flags]),
                           r"--s3-endpoint \S+ --s3-credentials-file \S+": " ".join(storage.flags),
                           "/etc/stele/backup.key": self.key, "/var/lib/stele/token": member.token,
                           "/var/lib/stele/default": member.data_dir}
@@ -219,7 +222,7 @@ class RunbookTest(RunbookCase):
     def check_the_runbook_and_a_reboot(self, *restore_flags):
         storage, members = Directory(self.root), self.cluster(3)
         self.stele("put", "kept", "yes")
-        self.stele("backup", "enable", storage.url, "--key-file", self.key)
+        self.stele("backup", "enable", storage.url, "--same-disk", "--key-file", self.key)
         self.follow_the_manual(members, storage, *restore_flags)
         for member in members:
             member.end()
@@ -239,7 +242,7 @@ class RunbookTest(RunbookCase):
         archive = [f"file://{self.root}/archive", f"--key-file={self.key}"]
         first, second = members = self.cluster(2)
         self.stele("put", "kept", "yes")
-        self.stele("backup", "enable", *archive)
+        self.stele("backup", "enable", "--same-disk", *archive)
         self.configure_as_the_checklist_says(members)
         (self.root / "env").touch()
         for member in members:

@@ -93,6 +93,7 @@ class BackupFaultsTest : public ::testing::Test {
     const std::vector<std::string> told = cluster_.Arguments(0);
     return {"snapshot",
             "restore",
+            "--bump-revision=0",
             backup_,
             "--data-dir",
             data_dir,

@@ -150,7 +150,7 @@ void RunRound(int round) {
   PutBulk(cluster);
   const Taken taken = TakeUnderLoad(cluster, round % cluster.size());
   cluster.KillAll();
-  RestoredMembers restored(&cluster, taken.backup, "new");
+  RestoredMembers restored(&cluster, taken.backup, "new", {"--bump-revision=0"});
 
   // Two new members, and one who was left in the old cluster, at the third's URL.
   cluster.Restart(2);
@@ -231,7 +231,7 @@ TEST(BackupTest, RestoredMembersThatLoseTheirDisksAreRepaired) {
   Cluster cluster({});
   const Taken taken = TakeUnderLoad(cluster, 0);
   cluster.KillAll();
-  RestoredMembers restored(&cluster, taken.backup, "restored");
+  RestoredMembers restored(&cluster, taken.backup, "restored", {"--bump-revision=0"});
 
   std::vector<std::string> mixed_up = cluster.Arguments(1);
   *(std::ranges::find(mixed_up, "--data-dir") + 1) = restored.data_dir(0);

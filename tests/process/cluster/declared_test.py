@@ -220,14 +220,15 @@ class BackupTest(DeclaredCase):
         (pod,) = self.pods(f"--declared-dir={self.root}", size=1)
         pod.start().ready()
         for folder, text in ("other", "does not use"), ("archive", "healthy"):
-            self.at(pod, "backup", "enable", f"file://{self.root}/{folder}").check_returncode()
+            self.at(pod, "backup", "enable", f"file://{self.root}/{folder}", "--same-disk",
+                    "--unencrypted").check_returncode()
             self.await_status(pod, text)
         self.declare("backup-key", "key")
         self.await_status(pod, "does not use")
         pod.end()
         pod.wipe()
         pod.start().ready()
-        self.assertIn("the archive of another",
+        self.assertIn("the URL has another archive",
                       self.at(pod, "backup", "enable", f"file://{self.root}/archive").stderr)
         status = self.at(pod, "status")
         self.assertIn("the data is in the archive", status.stdout)

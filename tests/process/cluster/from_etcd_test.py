@@ -37,8 +37,9 @@ def moved(snapshot, directory, restore_flags=(), members=3):
     """A running cluster that begins with what `snapshot` holds."""
     cluster = Cluster(SERVER, directory, members)
     for member in cluster:
-        run(stele(), "snapshot", "restore", snapshot, *restore_flags, "--name", member.name,
-            "--data-dir", member.data_dir, "--initial-cluster", member.initial_cluster,
+        run(stele(), "snapshot", "restore", snapshot, *restore_flags, "--bump-revision=0",
+            "--name", member.name, "--data-dir", member.data_dir,
+            "--initial-cluster", member.initial_cluster,
             "--initial-advertise-peer-urls", member.peer_url)
     return cluster.start()
 

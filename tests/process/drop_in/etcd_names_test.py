@@ -36,6 +36,17 @@ class EtcdNamesTest(DropInTest):
         self.assertEqual({path.parent.name for path in self.root.glob("*/member")},
                          {"m.etcd", "default.etcd", "default.stele"})
 
+    def test_snapshots_have_etcds_format_and_keep_their_revision(self):
+        member = self.serving()
+        self.cli("--endpoints", member.url, "snapshot", "save", "db", program=self.link("etcdctl"))
+        self.assertFalse((self.root / "db").read_bytes().startswith(b"stele"))
+        for program, is_raised in (self.link("etcdutl"), False), (self.stele, True):
+            data_dir = f"--data-dir=restored-{is_raised}"
+            self.cli("snapshot", "restore", "db", data_dir, program=program)
+            self.cli("snapshot", "save", data_dir, "again")
+            status = json.loads(self.cli("snapshot", "status", "again", "-w", "json"))
+            self.assertEqual(status["revision"] > 1_000_000_000, is_raised)
+
     def test_a_change_of_name_does_not_hide_the_data(self):
         member = self.serving()
         self.expect_put(member.url)

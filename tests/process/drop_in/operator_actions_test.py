@@ -117,11 +117,11 @@ class OperatorActionsTest(MembersTest):
         restored = self.stele("snapshot", "restore", "saved", "--data-dir=a", "--wal-dir=b")
         restored.check_returncode()
         self.assertIn("added member", restored.stderr)
-        self.assertIn("--bump-revision", restored.stderr)
+        self.assertIn("The revision is raised", restored.stderr)
         raised = self.stele("snapshot", "restore", "saved", "--data-dir=d", "--bump-revision=9",
                             "--mark-compacted")
         raised.check_returncode()
-        self.assertNotIn("--bump-revision", raised.stderr)
+        self.assertNotIn("The revision", raised.stderr)
         self.assertTrue(list((self.root / "b").rglob("*.wal")))
         content = (self.root / "saved").read_bytes()
         (self.root / "saved").write_bytes(content[:-1] + bytes([content[-1] ^ 1]))

@@ -25,7 +25,8 @@ std::string ValueOf(const std::vector<std::string>& arguments, const std::string
   return *(found + 1);
 }
 
-RestoredMembers::RestoredMembers(Cluster* cluster, const std::string& backup, std::string tag)
+RestoredMembers::RestoredMembers(Cluster* cluster, const std::string& backup, std::string tag,
+                                 const std::vector<std::string>& restore_flags)
     : cluster_(cluster),
       tag_(std::move(tag)),
       processes_(static_cast<std::size_t>(cluster->size())) {
@@ -37,6 +38,7 @@ RestoredMembers::RestoredMembers(Cluster* cluster, const std::string& backup, st
       words.emplace_back(flag);
       words.push_back(ValueOf(told, flag));
     }
+    words.insert(words.end(), restore_flags.begin(), restore_flags.end());
     Stele({"127.0.0.1:1"}, words);
   }
 }

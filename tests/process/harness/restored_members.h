@@ -19,7 +19,8 @@ class RestoredMembers {
  public:
   // Restores the backup once for each member, below the cluster's directory. `tag` tells several
   // restores of one cluster apart.
-  RestoredMembers(Cluster* cluster, const std::string& backup, std::string tag);
+  RestoredMembers(Cluster* cluster, const std::string& backup, std::string tag,
+                  const std::vector<std::string>& restore_flags = {});
 
   void Start(int member, const std::vector<std::string>& more_flags = {});
   void Kill(int member);

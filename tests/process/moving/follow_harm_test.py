@@ -374,7 +374,8 @@ class OldDataTest(HarmCase):
         (member,) = members = self.follow([proxy])
         (self.root / "archive").mkdir()
         archive = f"file://{self.root}/archive"
-        self.at(members, "backup", "enable", archive, "--interval=1s")
+        self.at(members, "backup", "enable", archive, "--interval=1s", "--same-disk",
+                "--unencrypted")
         member.put(b"k", b"first")
         member.put(b"k", b"second")
         proxy.cut()

@@ -90,7 +90,7 @@ class SnapshotTest(MovingTest):
             snapshot.write_bytes(content + hashlib.sha256(content).digest())
             (member,) = self.prepare(1)
             return member, self.stele(
-                "snapshot", "restore", snapshot, f"--name={member.name}",
+                "snapshot", "restore", snapshot, "--bump-revision=0", f"--name={member.name}",
                 f"--data-dir={member.data_dir}", f"--initial-cluster={member.initial_cluster}",
                 f"--initial-advertise-peer-urls={member.peer_url}", code=code)
 

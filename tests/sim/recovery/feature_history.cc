@@ -110,17 +110,20 @@ class FeatureHistory {
     if (index.ok()) Restore(chosen.archive.id(), revision, point);
   }
 
-  // Restarts the leader, and returns while the next one waits for a refusal of its claim.
+  // Restarts the leader, and returns while the next one claims the archive.
   void BeginAClaim() {
     Machine* const leader = Current();
     if (leader == nullptr) return;
     site_.RunFor(2 * kSecond);  // so that no upload of the next leader sets a clone apart
     site_.Stop(leader);
     leader->Start();
-    Await("the members do not serve", [this] { return site_.Serving() == site_.machines(); });
-    const auto claims = [leader] { return !ProgressAt(leader).writer().next_token().empty(); };
-    if (site_.RunUntil(claims, 2 * kSecond)) ++tally_["clones during a claim"];
-    site_.RunFor(300 * kMillisecond);
+    const auto claims = [](const Machine* each) {
+      return each->is_ready() && !ProgressAt(each).writer().next_token().empty();
+    };
+    if (site_.RunUntil([&] { return std::ranges::any_of(site_.machines(), claims); },
+                       5 * kSecond)) {
+      ++tally_["clones during a claim"];
+    }
   }
 
   // Exact copies of all machines, or of one that is forced, on a network of their own.
@@ -142,58 +145,60 @@ class FeatureHistory {
         return bucket_.Open(host, &changed_by_clones_);
       };
     }
+    Await("the members do not serve", [this] { return site_.Serving() == site_.machines(); });
     if (random_.Chance(0.5)) WriteFor(2 * kSecond);
     if (random_.Chance(0.3)) BeginAClaim();
-    const auto term = Term();
     for (const auto& clone : clones_) clone->Start();
     stelepb::Command put;
     put.mutable_put()->set_key("experiment");
     Machine* const clone = clones_.front().get();
     Await("a clone takes no write", [&] { return site_.Propose(clone, put).ok(); });
-    if (site_.RunUntil([&] { return SharesToken(clone); }, 3 * kSecond)) {
-      throw Violation("clone: it has finished the same claim as the original");
+    Await("the members do not serve", [this] { return site_.Serving() == site_.machines(); });
+    if (random_.Chance(0.5)) WriteFor(2 * kSecond);
+    if (is_forced) {
+      site_.RunFor(10 * kSecond);
+      if (!changed_by_clones_.empty()) {
+        throw Violation("clone: it changed " + *changed_by_clones_.begin());
+      }
+    } else {
+      AwaitBothStopped(clone);
+      TakeOver(own);
     }
-    AwaitArchived(clone);
-    const bool has_kept_leader = Term() == term;
-    for (int i = 0; i < 8; ++i) {  // for longer than the archive is kept
-      site_.Propose(clone, put).IgnoreError();
-      site_.RunFor(2 * kSecond);
+    AwaitArchived(Any());
+    const std::string chosen = Choose("").archive.id();
+    if (chosen != ProgressAt(Any()).archive_id()) {
+      throw Violation("clone: a restore takes its archive");
     }
-    if (!has_kept_leader && ProgressAt(Any()).archive_id() != own) return CheckLostClaim();
-    CheckUnchangedByClones(own);
-    if (Choose("").archive.id() != own) throw Violation("clone: a restore takes its archive");
-    site_.ledger().CheckComplete("the archive", Restore(own, ViewOf(Any())->current_revision()));
+    site_.ledger().CheckComplete("the archive", Restore(chosen, ViewOf(Any())->current_revision()));
     ++tally_["action: run a clone"];
   }
 
-  // A clone that claims the archive just before the original's new leader cannot be told from it.
-  // The original must then have all its data in a new archive.
-  void CheckLostClaim() {
-    const std::int64_t revision = WriteFor(2 * kSecond);
-    Machine* const machine = Any();
-    AwaitArchived(machine);
-    const std::string own = ProgressAt(machine).archive_id();
-    CheckUnchangedByClones(own);
-    site_.ledger().CheckComplete("the archive", Restore(own, revision));
-    ++tally_["claims lost to a clone"];
-  }
-
-  bool SharesToken(const Machine* clone) {
-    const stelepb::ArchiveWriter theirs = ProgressAt(clone).writer();
-    const stelepb::ArchiveWriter ours = ProgressAt(site_.machines().front()).writer();
-    // An owner that has stopped in good order leaves its token without a run, and claims nothing.
-    return theirs.next_token().empty() && theirs.token() == ours.token() &&
-           theirs.run() != ours.run() && !theirs.run().empty() && !ours.run().empty();
-  }
-
-  void CheckUnchangedByClones(const std::string& archive_id) const {
-    for (const std::string& name : changed_by_clones_) {
-      if (name.starts_with(archive_id)) throw Violation("clone: it changed " + name);
+  // Neither can tell that it is the copy. What the original has recorded stays its own.
+  void AwaitBothStopped(const Machine* clone) {
+    const auto has_stopped = [](const Machine* each) {
+      return each->is_ready() && ProgressAt(each).stop() != stelepb::BackupProgress::NONE;
+    };
+    Await("a clone and its original go on uploading",
+          [&] { return has_stopped(clone) && std::ranges::all_of(site_.machines(), has_stopped); });
+    site_.RunFor(kSecond);
+    if (archive::Inventory::Read(bucket_.Open()).value().Choose("").ok()) {
+      throw Violation("clone: a restore chooses between it and the original");
     }
+    const stelepb::BackupProgress progress = ProgressAt(Any());
+    Restore(progress.archive_id(), progress.newest_revision());
+    ++tally_["writers stopped by a clone"];
   }
 
-  std::uint64_t Term() {
-    return site_.machines().front()->daemon()->member().replica().facts().term;
+  void TakeOver(const std::string& former) {
+    stelepb::BackupConfig config = server::BackupSettings::Of(*ViewOf(Any())).config.value();
+    config.set_takes_over_from(former);
+    const auto command = SettingCommand(archive::kConfigSetting, config.SerializeAsString());
+    Await("no setting", [&] { return site_.Propose(Any(), command).ok(); });
+    Await("no take-over", [&] {
+      return std::ranges::all_of(site_.machines(), [&](const Machine* each) {
+        return ProgressAt(each).archive_id() != former && ProgressAt(each).oldest_revision() > 0;
+      });
+    });
   }
 
   archive::ChosenArchive Choose(const std::string& archive_id) {
@@ -313,7 +318,13 @@ class FeatureHistory {
       }
     }
     const stelepb::BackupProgress progress = ProgressAt(current);
+    if (progress.stop() != stelepb::BackupProgress::NONE) {
+      throw Violation("archive: the cluster has taken one of its leaders for a copy");
+    }
     if (progress.newest_revision() == 0) return;
+    if (progress.gaps() == 0 && !progress.proof().losses().empty()) {
+      throw Violation("archive: it reports a loss, and has no gap");
+    }
     std::set revisions = {progress.oldest_revision(), progress.newest_revision()};
     if (progress.gaps() == 0) {
       revisions.insert(random_.Between(*revisions.begin(), *revisions.rbegin()));

@@ -19,6 +19,11 @@ class SimBucket::Connection final : public archive::ObjectStorage {
       bucket->objects_[name] = copy;
     });
   }
+  absl::Status PutIfAbsent(const std::string& name, std::string_view bytes) override {
+    return Change(name, [bucket = bucket_, name, copy = std::string(bytes)] {
+      bucket->objects_.try_emplace(name, copy);
+    });
+  }
   absl::Status Remove(const std::string& name) override {
     return Change(name,
                   [bucket = bucket_, name] { bucket->removals_ += bucket->objects_.erase(name); });

@@ -388,7 +388,8 @@ class ValuesTest(BrowserCase):
 
 class BackupAndQuotaTest(BrowserCase):
     def test_overview_and_history_behind_compaction(self):
-        self.stele("backup", "enable", f"file://{self.directory}/archive", "--interval=200ms")
+        self.stele("backup", "enable", f"file://{self.directory}/archive", "--interval=200ms",
+                   "--same-disk", "--unencrypted")
         self.stele("quota", "set", "--prefix=/app/", "--keys=10")
         for value in ("first", "second", "third"):
             self.put("/app/db", value)

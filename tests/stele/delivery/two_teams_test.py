@@ -102,6 +102,7 @@ class TwoTeamsTest(SecureTest):
         self.stele("snapshot", "restore", *archive, f"--to={revision}",
                    f"--data-dir={self.first.data_dir}", files=self.root / TEAMS[0])
         self.first.start().ready()
+        self.stele("backup", "enable", *archive, "--take-over")
         for member in members[1:]:
             member.start(f"--join-token-file={self.invite()}").ready()
 
@@ -114,7 +115,7 @@ class TwoTeamsTest(SecureTest):
         (self.root / "key").write_text(os.urandom(32).hex())
         (self.root / "archive").mkdir()
         archive = [f"file://{self.root}/archive", f"--key-file={self.root}/key"]
-        self.stele("backup", "enable", *archive, "--interval=1s")
+        self.stele("backup", "enable", *archive, "--interval=1s", "--same-disk")
         self.replicas = {team: {} for team in TEAMS}
         for team in TEAMS:
             self.run_client(EXAMPLE / "grant", team).check_returncode()

@@ -105,7 +105,7 @@ class StoreTest(FixCase):
         self.plain()
         key = self.root / "key"
         key.write_text("k" * 32)
-        self.succeed(f"stele backup enable file://{self.root}/archive --key-file={key}")
+        self.succeed(f"stele backup enable file://{self.root}/archive --key-file={key} --same-disk")
         key.write_text("x" * 32)
         fix = self.await_fix("backup-at-risk")
         key.write_text("k" * 32)

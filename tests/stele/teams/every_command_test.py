@@ -148,7 +148,8 @@ class EveryCommandTest(TeamCase):
         for key, value in ("fixed", 1), ("pool", 1), ("password", PASSWORD):
             self.stele("put", "/shop/" + key, value)
         self.stele("quota", "set", "--prefix=/search/", "--keys=100")
-        self.stele("backup", "enable", f"file://{self.root}/archive", "--interval=1s")
+        self.stele("backup", "enable", f"file://{self.root}/archive", "--interval=1s",
+                   "--same-disk", "--unencrypted")
         self.stele("backup", "now")
         self.begin(None, "service", "register", "shop", "127.0.0.1:82", "--check=true")
         self.begin(None, "exec", "--prefix=/shop/", "--rollout=shop", "--min-healthy=0.5s", "--",

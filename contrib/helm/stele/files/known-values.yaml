@@ -35,7 +35,7 @@ switches:
   - auth.rbac.(create|enabled|allowNoneAuthentication)
   - auth.(client|peer).(secureTransport|useAutoTLS|enableAuthentication)
   - networkPolicy.(enabled|allowExternal|allowExternalEgress|addExternalClientAccess)
-  - backup.(s3VirtualHosted|s3InstanceRole)
+  - backup.(s3VirtualHosted|s3InstanceRole|unencrypted|sameDisk)
   - pdb.create
   - restore.oldUsers
   - metrics.(serviceMonitor|podMonitor|prometheusRule).enabled

@@ -65,7 +65,7 @@ spec:
         - name: CURRENT_REPLICAS
           valueFrom:
             configMapKeyRef: {name: {{ $fullname }}-size, key: replicas, optional: true}
-      {{- /* Only `helm install` is known to want a new store. */}}
+      {{- /* After `helm install`, the job takes over only for a cluster that has no archive of its own. */}}
       {{- if and (eq $.name "backup") (not (and .Release.IsInstall (include "stele.seesCluster" .))) }}
         - {name: HELM_SYNC, value: "1"}
       {{- end }}

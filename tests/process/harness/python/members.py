@@ -233,6 +233,7 @@ class MembersTest(unittest.TestCase):
         backup = self.root / f"{member.name}.snapshot"
         for words in (["save", "--data-dir", directory, backup],
                       ["restore", backup, f"--name={member.name}", f"--data-dir={member.data_dir}",
+                       "--bump-revision=0",
                        f"--initial-cluster={member.initial_cluster}",
                        f"--initial-advertise-peer-urls={member.peer_url}"]):
             done = self.stele("snapshot", *words)

@@ -100,7 +100,10 @@ class MockHandler(http.server.BaseHTTPRequestHandler):
             return self.refuse(403, "InvalidObjectState")
         if mock.random.random() < mock.failure_rate:
             return self.refuse(503, "SlowDown")
-        result = mock.perform(self.command, key, dict(urllib.parse.parse_qsl(url.query)), body)
+        with mock.lock:
+            if self.headers["If-None-Match"] == "*" and key in mock.objects:
+                return self.refuse(412, "PreconditionFailed")
+            result = mock.perform(self.command, key, dict(urllib.parse.parse_qsl(url.query)), body)
         if mock.random.random() < mock.failure_rate:
             self.close_connection = True  # done, but the response is lost
             return None
@@ -120,7 +123,7 @@ class MockS3:
         self.rule = lambda method, key, headers: None  # may return a status and an error code
         self.random = random.Random(1)
         self.failure_rate = 0
-        self.lock = threading.Lock()
+        self.lock = threading.RLock()
         self.answering = threading.Event()
         self.answering.set()
         self.server = http.server.ThreadingHTTPServer((address, 0), MockHandler)
