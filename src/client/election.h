@@ -50,7 +50,7 @@ class Election {
   const std::string& key() const { return place_.key(); }
   int64_t create_revision() const { return place_.create_revision(); }
   // Grows from holder to holder, also after a restore.
-  int64_t fencing_token() const { return place_.fencing_token(); }
+  int64_t fencing_token() const { return place_.create_revision(); }
 
   // A condition for txns: this leader has not been replaced.
   etcdserverpb::Compare StillLeads() const { return place_.StillThere(); }

@@ -46,8 +46,8 @@ class Lock {
   // from holder to holder.
   const std::string& key() const { return place_.key(); }
   int64_t create_revision() const { return place_.create_revision(); }
-  // Grows from holder to holder, also after a restore.
-  int64_t fencing_token() const { return place_.fencing_token(); }
+  // That revision, which etcd's clients use for fencing too. A restore raises it.
+  int64_t fencing_token() const { return place_.create_revision(); }
   // The store's revision when the lock was had: what holders before have written is in it.
   int64_t turn_revision() const { return place_.turn_revision(); }
 

@@ -59,7 +59,6 @@ absl::StatusOr<bool> QueuePlace::Enter(const std::string& value, bool rewrites) 
     if (!rewrites || value.empty()) value_in_place_ = own.value();
   }
   turn_revision_ = answer->header().revision();
-  turn_term_ = answer->header().raft_term();
   const auto& first = answer->responses(1).response_range().kvs();
   return first.empty() || first[0].create_revision() == create_revision_;
 }
@@ -81,7 +80,6 @@ absl::Status QueuePlace::WaitForTurn(absl::Time deadline) {
         ReadDespiteOutage(session_, limit, [&] { return session_.client().Range(next); });
     if (!in_front.ok()) return Explained(in_front.status());
     turn_revision_ = in_front->header().revision();
-    turn_term_ = in_front->header().raft_term();
     if (in_front->kvs().empty()) break;
     absl::Status gone =
         WaitForDeletion(in_front->kvs(0).key(), in_front->header().revision(), deadline);
@@ -157,7 +155,6 @@ absl::StatusOr<bool> QueuePlace::Withdraw() {
   }
   if (absl::Status over = session_.Failure(); !over.ok()) return over;
   turn_revision_ = answer->header().revision();
-  turn_term_ = answer->header().raft_term();
   return Keep(answer->responses(0).response_range());
 }
 
@@ -193,15 +190,6 @@ absl::Status QueuePlace::Explained(const absl::Status& status) const {
   if (status.ok()) return status;
   const absl::Status over = session_.Failure();
   return over.ok() ? status : over;
-}
-
-// A restored cluster's term begins at the time of the restore in milliseconds. Each second then
-// outweighs the revisions that a restore can lose. Counting thousands also hides the small
-// differences between the members' terms during an election.
-int64_t QueuePlace::fencing_token() const {
-  constexpr uint64_t kTermsPerStep = 1000;
-  constexpr uint64_t kRevisionsPerStep = 1'000'000'000;
-  return static_cast<int64_t>(turn_term_ / kTermsPerStep * kRevisionsPerStep) + create_revision_;
 }
 
 }  // namespace stele::client

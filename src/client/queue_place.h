@@ -51,9 +51,7 @@ class QueuePlace {
 
   const std::string& key() const { return key_; }
   int64_t create_revision() const { return create_revision_; }  // 0 without a place
-  // Of the last turn. It grows from holder to holder, also after a restore to a lower revision.
-  int64_t fencing_token() const;
-  int64_t turn_revision() const { return turn_revision_; }  // the store's when the turn came
+  int64_t turn_revision() const { return turn_revision_; }      // the store's when the turn came
   const std::string& value_in_place() const { return value_in_place_; }
 
   // Holds as long as this place does: for txns that must not happen without it.
@@ -80,7 +78,6 @@ class QueuePlace {
   const std::string key_;
   int64_t create_revision_ = 0;
   int64_t mod_revision_ = 0;
-  uint64_t turn_term_ = 0;
   int64_t turn_revision_ = 0;
   std::string value_in_place_;
 };

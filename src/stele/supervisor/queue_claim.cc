@@ -132,7 +132,7 @@ absl::Status QueueClaim::Hold() {
   const std::string foreign_lock = FindForeignLock(client_, options_.name);
   {
     const std::lock_guard lock(mutex_);
-    turn_ = {place.key(), place.turn_revision(), place.fencing_token(), foreign_lock};
+    turn_ = {place.key(), place.turn_revision(), place.create_revision(), foreign_lock};
     state_ = ClaimState::kHeld;
   }
   wakeups_.Notify();

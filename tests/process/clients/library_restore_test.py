@@ -3,7 +3,6 @@
 import pathlib
 import subprocess
 import sys
-import time
 
 from command_case import SERVER
 from delivery_case import DeliveryCase, main
@@ -48,7 +47,6 @@ class RestoreTest(DeliveryCase):
         for later_writes in 10, 5, 0:
             if tokens:
                 member.wipe()
-                time.sleep(1.1)  # a token counts the time of a restore in seconds
                 self.stele("snapshot", "restore", self.root / "snapshot", f"--name={member.name}",
                            f"--data-dir={member.data_dir}",
                            f"--initial-cluster={member.initial_cluster}",
@@ -57,6 +55,8 @@ class RestoreTest(DeliveryCase):
             self.write("", later_writes)
             tokens += [int(self.stele("lock", "--ttl=60", "l", "printenv", "STELE_FENCING_TOKEN"))
                        for _ in range(2)]
+            # etcd's clients fence with this revision.
+            tokens.append(int(self.stele("lock", "--ttl=60", "l", "printenv", "ETCD_LOCK_REV")))
         self.assertEqual(tokens, sorted(set(tokens)))
 
 
