@@ -48,6 +48,10 @@ absl::StatusOr<LeaderSource::State> LeaderSource::Confirm() {
   if (!Leads()) return absl::AbortedError("this member no longer leads");
   if (!view.ok()) return view.status();
   if ((*view)->history_id() == 0) return absl::AbortedError("the cluster has no history ID yet");
+  // A new leader may have read the record before it applied its predecessor's last entries.
+  if (BackupSettings::Of(**view).progress_version != progress_version_) {
+    return absl::AbortedError("the backup's record has changed");
+  }
   return State{{(*view)->applied_index().value, NowMs(), (*view)->current_revision()},
                (*view)->digest(),
                (*view)->history_id(),

@@ -32,7 +32,7 @@ class UploadSource {
   // 16 random hexadecimal digits.
   virtual std::string NewId() = 0;
   // A state with every entry that was committed before the call. Aborted if the member does not
-  // lead.
+  // lead, or if the uploader's record is out of date.
   virtual absl::StatusOr<State> Confirm() = 0;
   // Applied entries from `first` to `last`, of about `bytes_max` at most and at least one.
   // OutOfRange if the log has released `first`.
