@@ -167,7 +167,7 @@ class OtherClusterTest(Runbooks, unittest.TestCase):
 
     def test_an_archive(self):
         self.enable_backup()
-        self.follow(self.restore, "From an archive")
+        self.follow(self.restore, "From an archive", "With a continuous backup")
         self.expect_data_after_a_reboot(1, 2, 3)
         self.first.run("stele backup now")
 
