@@ -135,11 +135,11 @@ class ImportChecker {
 
   void CheckData(const EtcdDir& etcd) {
     const std::string version = ClusterVersion(etcd.database);
-    if (version == "3.4" || version == "3.5") {
+    if (version == "3.4" || version == "3.5" || version == "3.6") {
       Add("ok", "version", "etcd " + version);
     } else {
       Add("warn", "version",
-          fmt::format("etcd {}: the import is tested with 3.4 and 3.5, so try it on a copy first",
+          fmt::format("etcd {}: the import is tested with 3.4 to 3.6, so try it on a copy first",
                       version.empty() ? "of an unknown version" : absl::CEscape(version)));
     }
     const absl::Status movable = CheckEtcdFilesCanMove(options_.data_dir + "/member");

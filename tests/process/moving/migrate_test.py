@@ -1,11 +1,12 @@
 """`stele migrate check` before a move, and `stele migrate undo` after it."""
 
 import os
+import re
 import shutil
 import urllib.error
 import urllib.request
 
-from moving_case import (Load, Member, MovingTest, end_all, main, start_all, stop_all,
+from moving_case import (Load, Member, MovingTest, Programs, end_all, main, start_all, stop_all,
                          write_history)
 from tls_certificates import Authority
 from waiting import eventually
@@ -33,7 +34,7 @@ class CheckTest(MovingTest):
         for _ in range(3):
             done = self.check(member)
             self.assertIn(f"process {member.process.pid}", done.stderr)
-            self.assertRegex(done.stdout, r"ok +version +etcd 3\.[45]\n")
+            self.assertRegex(done.stdout, r"ok +version +etcd 3\.[456]\n")
             self.assertIn("can move", done.stdout)
         self.assertIn("--proxy", self.check(member, "--proxy=on", code=1).stderr)
         stop_all([member])
@@ -61,6 +62,8 @@ class CheckTest(MovingTest):
         self.assertTrue(report.endswith("\nThis member can move to Stele.\n"), report)
 
     def check_v2_keys(self, flags):
+        if not re.search(r"Version: 3\.[45]", self.run_program(Programs.etcd, "--version").stdout):
+            self.skipTest("this etcd has no v2 API")
         (member,) = self.etcd_cluster(1, ["--enable-v2", *flags])
         member.put(b"v3")
         for method, path in [("PUT", "gone/a?value=x"), ("POST", "gone/queue?value=x"),
