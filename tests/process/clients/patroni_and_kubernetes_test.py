@@ -104,6 +104,7 @@ class PatroniAndKubernetesTest(SecureClientsTest):
         self.stele("role", "add", "patroni")
         self.stele("role", "grant-permission", "patroni", "--prefix", "readwrite", "/service/")
         self.stele("user", "add", "patroni:secret")
+        self.stele("user", "grant-role", "patroni", "patroni")
         self.issue("kube-apiserver", "kube")
         self.start_api_server("api")
         one = self.start_patroni("one")
