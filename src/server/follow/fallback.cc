@@ -160,8 +160,9 @@ absl::StatusOr<std::int64_t> Fallback::CheckEtcd() const {
   }
   const KeptVerdict verdict = JudgeKeptSource(signs, is_in_doubt || WasAway());
   if (verdict == KeptVerdict::kKeep) return revision;
-  if (verdict == KeptVerdict::kFreeze)
+  if (verdict == KeptVerdict::kFreeze) {
     return EndWayBack(member_, plan, WhyParted(**view, revision));
+  }
   if (member_.Leads()) GiveWay(member_, **view, verdict).IgnoreError();  // the next look repeats it
   return absl::CancelledError();
 }

@@ -178,8 +178,9 @@ FollowPlan PlanAfter(SwitchStep step, FollowPlan plan, const SwitchAttempt& atte
         attempt.held_since ? "the switch did not finish within 2 s"
                            : "nothing was switched, because the leader has changed; try again";
     plan.set_refusal(attempt.failure.empty() ? otherwise : attempt.failure);
-    if (is_abandoned)
+    if (is_abandoned) {
       plan.set_refusal("nothing was switched, because the caller had stopped asking");
+    }
     if (plan.phase() == FollowPlan::RETURNING) plan.set_phase(FollowPlan::PROMOTED);
     if (plan.phase() == FollowPlan::FREEZING) {
       *plan.mutable_refusal() +=

@@ -63,8 +63,9 @@ void RevocationGate::Update(const pki::Registry& registry) {
         revoked_.Covers(entry->client_) && !is_of_removed_member(entry->client_.id);
     if ((is_dropped || is_revoked) && entry->Close()) ++closed;
   }
-  if (closed > 0)
+  if (closed > 0) {
     spdlog::info("closed {} connection(s) of revoked or replaced certificates", closed);
+  }
 }
 
 void RevocationGate::Sweep(absl::Time now) {
@@ -77,8 +78,9 @@ void RevocationGate::Sweep(absl::Time now) {
         (entry->expires_ < now && (renewed == renewed_until_.end() || renewed->second < now));
     if (std::exchange(entry->is_overdue_, has_ended) && has_ended && entry->Close()) ++closed;
   }
-  if (closed > 0)
+  if (closed > 0) {
     spdlog::info("closed {} connection(s) of revoked or expired certificates", closed);
+  }
 }
 
 }  // namespace stele::server

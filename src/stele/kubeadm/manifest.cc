@@ -53,8 +53,9 @@ std::optional<std::string> AfterFlag(const std::string& word, const std::string&
 
 absl::StatusOr<Tree> ParseDocument(const std::string& text) {
   // YAML::LoadAll never returns after a stray comma, and aliases can multiply a tree.
-  if (text::Report report; !text::ParseLiteralYaml(text, "the text", report))
+  if (text::Report report; !text::ParseLiteralYaml(text, "the text", report)) {
     return report.status();
+  }
   try {
     std::vector<YAML::Node> documents = YAML::LoadAll(text);
     std::erase_if(documents, [](const YAML::Node& node) { return node.IsNull(); });

@@ -26,7 +26,7 @@ class AccessApplyTest : public testing::Test {
   void Start(ApplyRule rule) {
     store_ = StateMachine::Open(&engine_, {}).value();
     std::vector<stelepb::MemberRecord> members;
-    for (const std::uint64_t id : {1, 2, 3}) members.push_back(Member(id, id));
+    for (const std::uint64_t id : {1U, 2U, 3U}) members.push_back(Member(id, id));
     ASSERT_TRUE(store_->Bootstrap(members).ok());
     rule_ = rule;
     stelepb::Authorities authorities;
