@@ -12,6 +12,7 @@
 #include "src/storage/etcd/bolt_file.h"
 #include "src/storage/etcd/export_etcd.h"
 #include "src/storage/etcd/import_etcd.h"
+#include "src/storage/etcd/own_records.h"
 #include "src/storage/etcd/snapshot_hash.h"
 #include "src/storage/mvcc/state_machine.h"
 #include "src/storage/wal/crc32c.h"
@@ -139,6 +140,8 @@ absl::StatusOr<BackupState> ReadEtcdState(FileSystem* fs, const std::string& pat
     };
     if (absl::Status read = file->ForEach(bucket, add); !read.ok()) return read;
   }
+  // A member writes no version into the file, so that every release of etcd restores it.
+  if (HasCurrentOwnRecords(*file).value_or(false)) state.storage_version = server::kStorageVersion;
   const absl::StatusOr<std::uint64_t> keys =
       count == KeyCount::kLive ? CountLiveKeys(*file) : state.keys;
   if (!keys.ok()) return keys.status();

@@ -114,7 +114,8 @@ class AuthoritiesTest(TotalLossCase):
     def test_an_early_point_gets_the_newest_cas_and_revocations_after_consent(self):
         archive = [f"file://{self.root}/archive", f"--key-file={self.key}"]
         member = self.init()
-        self.stele("backup", "enable", "--same-disk", *archive, "--interval=200ms", "--include-cas=false")
+        self.stele("backup", "enable", "--same-disk", *archive, "--interval=200ms",
+                   "--include-cas=false")
         self.assertIn("lacks the CAs", self.stele("backup", "enable", "--same-disk", *archive))
         self.assertEqual(list(self.root.glob("archive/*/authorities")), [])
         self.stele("backup", "enable", "--same-disk", *archive, "--include-cas")

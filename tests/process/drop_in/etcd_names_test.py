@@ -40,6 +40,9 @@ class EtcdNamesTest(DropInTest):
         member = self.serving()
         self.cli("--endpoints", member.url, "snapshot", "save", "db", program=self.link("etcdctl"))
         self.assertFalse((self.root / "db").read_bytes().startswith(b"stele"))
+        with mock.patch.dict(os.environ, STELE_ETCDCTL_OUTPUT="3.7"):
+            status = json.loads(self.cli("snapshot", "status", "db", "-w", "json"))
+        self.assertEqual(status["version"], "3.7.0")
         for program, is_raised in (self.link("etcdutl"), False), (self.stele, True):
             data_dir = f"--data-dir=restored-{is_raised}"
             self.cli("snapshot", "restore", "db", data_dir, program=program)
