@@ -40,8 +40,8 @@ class EtcdNamesTest(DropInTest):
         member = self.serving()
         self.cli("--endpoints", member.url, "snapshot", "save", "db", program=self.link("etcdctl"))
         self.assertFalse((self.root / "db").read_bytes().startswith(b"stele"))
-        with mock.patch.dict(os.environ, STELE_ETCDCTL_OUTPUT="3.7"):
-            status = json.loads(self.cli("snapshot", "status", "db", "-w", "json"))
+        status = json.loads(self.cli("snapshot", "status", "db", "-w", "json",
+                                     env={"STELE_ETCDCTL_OUTPUT": "3.7"}))
         self.assertEqual(status["version"], "3.7.0")
         for program, is_raised in (self.link("etcdutl"), False), (self.stele, True):
             data_dir = f"--data-dir=restored-{is_raised}"
