@@ -63,6 +63,22 @@ SettingChanges RevocationOfId(const Registry& registry, const std::string& id,
   return changes;
 }
 
+SettingChanges RevocationOfMember(const Registry& registry, const std::string& confirmation,
+                                  const std::string& name) {
+  const std::string hex_id = confirmation.substr(std::size(kConfirmationsPrefix) - 1);
+  const auto root = registry.root_certificate_ids.find(confirmation);
+  const bool has_id = root != registry.root_certificate_ids.end() && !root->second.empty() &&
+                      !registry.revoked.ids.contains(root->second);
+  stelepb::Revocation revocation;
+  revocation.set_user("root");
+  revocation.set_removed_member(name.empty() ? hex_id : name);
+  SettingChanges changes =
+      RevocationOfId(registry, has_id ? root->second : hex_id, std::move(revocation));
+  changes.emplace_back().set_name(confirmation);
+  changes.back().set_remove(true);
+  return changes;
+}
+
 SettingChanges RevocationOfUser(const Registry& registry, const std::string& user,
                                 std::uint64_t generation_min) {
   SettingChanges changes;

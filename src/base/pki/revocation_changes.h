@@ -27,6 +27,11 @@ stelepb::SettingChange ChangeOfGeneration(const Registry& registry, const std::s
 SettingChanges RevocationOfId(const Registry& registry, const std::string& id,
                               stelepb::Revocation revocation);
 
+// For a member that has left: revokes its pki/root, records that it had the keys of the CAs, and
+// removes its `confirmation`, which is the name of a setting.
+SettingChanges RevocationOfMember(const Registry& registry, const std::string& confirmation,
+                                  const std::string& name);
+
 // Also covers the certificates of which `registry` has no record. The last change is that of the
 // generation. A time in seconds as `generation_min` keeps the number rising after the leader has
 // removed an outdated setting.

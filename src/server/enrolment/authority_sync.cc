@@ -1,12 +1,14 @@
 #include "src/server/enrolment/authority_sync.h"
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 #include <utility>
 
 #include "absl/time/clock.h"
 #include "spdlog/spdlog.h"
 #include "src/base/monotonic_time.h"
+#include "src/base/pki/revocation_changes.h"
 #include "src/base/pki/setting_names.h"
 #include "src/base/status_macros.h"
 #include "src/server/enrolment/rotation.h"
@@ -118,8 +120,26 @@ absl::Status AuthoritySync::FollowRevocations(const storage::ReadView& view) {
   return absl::OkStatus();
 }
 
+// Only a forced cluster finds a confirmation of this disk. It has removed the other members.
+absl::Status AuthoritySync::RevokeLeftBehind(const pki::Registry& registry) const {
+  const auto& ids = registry.root_certificate_ids;
+  if (!std::ranges::contains(std::views::values(ids), root_certificate_id_)) {
+    return absl::OkStatus();
+  }
+  for (const auto& [confirmation, id] : ids) {
+    if (id == root_certificate_id_) continue;
+    for (stelepb::SettingChange& change : pki::RevocationOfMember(registry, confirmation, "")) {
+      stelepb::Command command;
+      *command.mutable_setting() = std::move(change);
+      STELE_TRY(replica_.Propose(std::move(command)));
+    }
+  }
+  return absl::OkStatus();
+}
+
 // The cluster is new, restored or forced. The CAs are those whose keys this member has.
 absl::Status AuthoritySync::Publish(const pki::Registry& registry) {
+  STELE_TRY(RevokeLeftBehind(registry));
   Authorities own = member_.state().authorities();
   own.set_cluster_id(replica_.facts->cluster_id());
   absl::Status status;

@@ -31,6 +31,7 @@ class AuthoritySync {
  private:
   absl::Status FollowMembers(const storage::ReadView& view);
   absl::Status FollowRevocations(const storage::ReadView& view);
+  absl::Status RevokeLeftBehind(const pki::Registry& registry) const;
   absl::Status Publish(const pki::Registry& registry);
   absl::Status Adopt(const pki::Registry& registry);
   bool FetchKeys(const stelepb::Authority& authority);

@@ -5,7 +5,6 @@
 #include <string>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "src/base/pki/revocation_changes.h"
 #include "src/base/pki/setting_names.h"
 #include "src/storage/state_machine/apply_pass.h"
@@ -63,21 +62,9 @@ void RevokeRemovedMember(ApplyPass& pass, raft::Index index, const stelepb::Memb
   });
   if (!registry || has_successor) return;
   const std::string confirmation = pki::MemberSetting(pki::kConfirmationsPrefix, member.id());
-  const auto root = registry->root_certificate_ids.find(confirmation);
-  const bool is_confirmed = root != registry->root_certificate_ids.end();
   // Only in a cluster that has adopted its CAs can a member have been without their keys.
-  if (!is_confirmed && registry->authorities.is_adopted()) return;
-  const std::string hex_id = absl::StrCat(absl::Hex(member.id()));
-  const bool has_id =
-      is_confirmed && !root->second.empty() && !registry->revoked.ids.contains(root->second);
-  stelepb::Revocation revocation;
-  revocation.set_user(std::string(kRootName));
-  revocation.set_removed_member(member.name().empty() ? hex_id : member.name());
-  pki::SettingChanges changes =
-      pki::RevocationOfId(*registry, has_id ? root->second : hex_id, std::move(revocation));
-  changes.emplace_back().set_name(confirmation);
-  changes.back().set_remove(true);
-  ChangeCertificates(pass, index, std::move(changes));
+  if (!registry->confirmations.contains(confirmation) && registry->authorities.is_adopted()) return;
+  ChangeCertificates(pass, index, pki::RevocationOfMember(*registry, confirmation, member.name()));
 }
 
 }  // namespace stele::storage

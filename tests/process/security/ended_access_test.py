@@ -64,6 +64,15 @@ class RemovedMemberTest(AccessCase):
         third.start(f"--join-token-file={self.invite()}").ready()
         self.expect_in(third.root_files, third)
 
+    def test_a_forced_cluster_shuts_out_those_that_it_leaves_behind(self):
+        survivor, lost = self.cluster(2)
+        survivor.end()
+        lost.end()
+        survivor.start("--force-new-cluster").ready()
+        eventually(lambda: "ca-exposed" in self.findings(), "the finding")
+        self.expect_revoked(lost.root_files)
+        self.expect_in(survivor.root_files, survivor)
+
 
 class ClientTest(AccessCase):
     def test_a_later_user_of_the_name_gives_a_certificate_nothing(self):
@@ -126,7 +135,7 @@ class ClientTest(AccessCase):
         self.stele(*restore, "--old-users")
 
     def enable_backup(self, url, key):
-        self.stele("backup", "enable", url, f"--key-file={key}", "--yes")
+        self.stele("backup", "enable", url, f"--key-file={key}", "--same-disk", "--yes")
         self.stele("backup", "now")
 
     def test_a_forwarded_port_can_be_verified_by_the_members_name(self):
