@@ -19,17 +19,27 @@
 #include "src/storage/member/new_member.h"
 #include "src/storage/member/replay_log.h"
 #include "src/storage/member/stored_history.h"
+#include "src/storage/tables/follow_rules.h"
 
 namespace stele::server {
 namespace {
 
 // Brings the store in `dir` to the end of the log. Nobody else is left who could say otherwise, and
-// what was acknowledged may be committed without this member having heard of it.
-absl::Status ApplyAll(Disk* disk, const storage::LogStore& log, const std::string& dir) {
+// what was acknowledged may be committed without this member having heard of it. Returns the jump
+// that the new cluster needs.
+absl::StatusOr<storage::RevisionJump> ApplyAll(Disk* disk, const storage::LogStore& log,
+                                               const std::string& dir, std::int64_t unix_ms) {
   STELE_TRY_ASSIGN(const auto engine, disk->OpenStore(dir, {}));
   STELE_TRY_ASSIGN(const auto machine, storage::StateMachine::Open(engine.get(), {}));
   STELE_TRY(ReplayLog(log, log.last_index(), machine.get()));
-  return engine->Flush();
+  STELE_TRY(engine->Flush());
+  // The other members may have served later revisions. A standby's are those of its source.
+  const auto view = machine->View();
+  if (view->Members().size() == 1 || !storage::ServesAlone(view->follow().plan())) {
+    return storage::RevisionJump();
+  }
+  const std::int64_t revision = view->current_revision();
+  return storage::JumpOfOneMember(storage::JumpAbove(revision, 0), revision, unix_ms);
 }
 
 // A compaction keeps its inputs until its outputs are written, so a small disk needs small tables.
@@ -232,7 +242,10 @@ absl::Status MemberStorage::ForceNewCluster(const std::function<bool()>& give_up
   absl::Status status = file_system_.CreateDir(dir);
   if (status.ok()) status = file_system_.CreateDir(dir + "/store");
   if (status.ok()) status = store_->engine().Checkpoint(NewStoreDir(dir));
-  if (status.ok()) status = ApplyAll(&disk_, *log_, NewStoreDir(dir));
+  const auto jump =
+      status.ok() ? ApplyAll(&disk_, *log_, NewStoreDir(dir), host_.UnixMilliseconds()) : status;
+  status = jump.status();
+  member.jump = jump.value_or(storage::RevisionJump());
   if (status.ok()) status = MakeNewMember(&disk_, dir, member);
   // The new member keeps a reserve of its own.
   if (status.ok() && file_system_.Exists(data_dir_.reserve())) {

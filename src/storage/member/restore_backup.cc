@@ -117,10 +117,8 @@ absl::StatusOr<RestoredMember> Restore(
   member.id_salt = SaltOf(unpacked->hash, unpacked->jump);
   member.plan = PlanFounding(request.members, request.name, request.token, member.id_salt);
   member.jump = unpacked->jump;
-  // A store before format 7 cannot follow the clock at its start. A single member need not agree.
-  if (member.jump.follows_clock && request.members.size() == 1) {
-    member.jump.by =
-        std::max(member.jump.by, storage::RevisionAtTime(request.unix_ms) - unpacked->revision);
+  if (request.members.size() == 1) {
+    member.jump = storage::JumpOfOneMember(member.jump, unpacked->revision, request.unix_ms);
   }
   member.term_min = request.term_min;
   member.wal_dir = SeparateWalDir(request.wal_dir, request.data_dir);

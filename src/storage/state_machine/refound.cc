@@ -62,6 +62,11 @@ std::int64_t RevisionAtTime(std::int64_t unix_ms) {
   return (std::clamp(unix_ms, kYear2026Ms, kYear2300Ms) - kYear2026Ms) * 1000;
 }
 
+RevisionJump JumpOfOneMember(RevisionJump jump, std::int64_t revision, std::int64_t unix_ms) {
+  if (jump.follows_clock) jump.by = std::max(jump.by, RevisionAtTime(unix_ms) - revision);
+  return jump;
+}
+
 absl::Status RaiseRestoredRevision(ApplyPass& pass, const EngineSnapshot& snapshot,
                                    std::int64_t unix_ms) {
   if (pass.apply_rule < ApplyRule::kSafeDefaults) return absl::OkStatus();

@@ -32,6 +32,10 @@ RevisionJump JumpAbove(std::int64_t revision, std::int64_t newest);
 // The microseconds since 2026, which outrun the writes of any cluster. Pure.
 std::int64_t RevisionAtTime(std::int64_t unix_ms);
 
+// A single member need not agree with others, so it follows the clock at once. That also works
+// before store format 7. Pure.
+RevisionJump JumpOfOneMember(RevisionJump jump, std::int64_t revision, std::int64_t unix_ms);
+
 struct ApplyPass;
 // For the announcement that gives a cluster its history ID: carries out `follows_clock`.
 // REQUIRES: the command is the first of its pass, which began at `snapshot`.
