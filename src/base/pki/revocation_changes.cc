@@ -21,6 +21,25 @@ stelepb::SettingChange PutOfRevocation(const Registry& registry, const std::stri
   return change;
 }
 
+// Nobody knows who has made a token, and one is enough to become root.
+SettingChanges RemovalOfUnusedInvites(const Registry& registry) {
+  SettingChanges changes;
+  for (const auto& [name, invite] : registry.invites) {
+    if (!invite.used_by().empty()) continue;
+    changes.emplace_back().set_name(name);
+    changes.back().set_remove(true);
+  }
+  return changes;
+}
+
+void AddRevocationOfId(const Registry& registry, const std::string& id,
+                       stelepb::Revocation revocation, SettingChanges* changes) {
+  const auto record = registry.clients.find(kClientsPrefix + id);
+  if (record != registry.clients.end()) revocation.set_key_id(record->second.key_id());
+  changes->push_back(PutOfRevocation(registry, kRevokedIdsPrefix + id, std::move(revocation), 0));
+  changes->append_range(RemovalOfRecord(registry, id));
+}
+
 }  // namespace
 
 std::vector<std::string> CertificateIdsOf(const Registry& registry, const std::string& user) {
@@ -55,23 +74,20 @@ stelepb::SettingChange ChangeOfGeneration(const Registry& registry, const std::s
 
 SettingChanges RevocationOfId(const Registry& registry, const std::string& id,
                               stelepb::Revocation revocation) {
-  const auto record = registry.clients.find(kClientsPrefix + id);
-  if (record != registry.clients.end()) revocation.set_key_id(record->second.key_id());
-  SettingChanges changes = {
-      PutOfRevocation(registry, kRevokedIdsPrefix + id, std::move(revocation), 0)};
-  changes.append_range(RemovalOfRecord(registry, id));
+  SettingChanges changes = RemovalOfUnusedInvites(registry);
+  AddRevocationOfId(registry, id, std::move(revocation), &changes);
   return changes;
 }
 
 SettingChanges RevocationOfMember(const Registry& registry, const std::string& confirmation,
-                                  const std::string& name) {
+                                  const std::optional<std::string>& name) {
   const std::string hex_id = confirmation.substr(std::size(kConfirmationsPrefix) - 1);
   const auto root = registry.root_certificate_ids.find(confirmation);
   const bool has_id = root != registry.root_certificate_ids.end() && !root->second.empty() &&
                       !registry.revoked.ids.contains(root->second);
   stelepb::Revocation revocation;
   revocation.set_user("root");
-  revocation.set_removed_member(name.empty() ? hex_id : name);
+  if (name) revocation.set_removed_member(name->empty() ? hex_id : *name);
   SettingChanges changes =
       RevocationOfId(registry, has_id ? root->second : hex_id, std::move(revocation));
   changes.emplace_back().set_name(confirmation);
@@ -81,12 +97,12 @@ SettingChanges RevocationOfMember(const Registry& registry, const std::string& c
 
 SettingChanges RevocationOfUser(const Registry& registry, const std::string& user,
                                 std::uint64_t generation_min) {
-  SettingChanges changes;
+  SettingChanges changes = RemovalOfUnusedInvites(registry);
   stelepb::Revocation revocation;
   revocation.set_user(user);
   // The IDs come first, or one of them could be renewed into the new generation.
   for (const std::string& id : CertificateIdsOf(registry, user)) {
-    changes.append_range(RevocationOfId(registry, id, revocation));
+    AddRevocationOfId(registry, id, revocation, &changes);
   }
   changes.push_back(ChangeOfGeneration(
       registry, user, std::max(registry.revoked.GenerationOf(user) + 1, generation_min)));

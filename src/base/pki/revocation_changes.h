@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -11,6 +12,7 @@
 
 namespace stele::pki {
 
+// Each revocation also ends the join tokens that are unused.
 // A change that checks a version fails if another writer has made it already.
 using SettingChanges = std::vector<stelepb::SettingChange>;
 
@@ -27,10 +29,10 @@ stelepb::SettingChange ChangeOfGeneration(const Registry& registry, const std::s
 SettingChanges RevocationOfId(const Registry& registry, const std::string& id,
                               stelepb::Revocation revocation);
 
-// For a member that has left: revokes its pki/root, records that it had the keys of the CAs, and
-// removes its `confirmation`, which is the name of a setting.
+// For a member that has left: revokes its pki/root, and removes its `confirmation`, which is the
+// name of a setting. With a `name`, which may be empty, the CAs count as exposed by it.
 SettingChanges RevocationOfMember(const Registry& registry, const std::string& confirmation,
-                                  const std::string& name);
+                                  const std::optional<std::string>& name);
 
 // Also covers the certificates of which `registry` has no record. The last change is that of the
 // generation. A time in seconds as `generation_min` keeps the number rising after the leader has

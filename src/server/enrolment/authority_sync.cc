@@ -120,18 +120,20 @@ absl::Status AuthoritySync::FollowRevocations(const storage::ReadView& view) {
   return absl::OkStatus();
 }
 
-// Only a forced cluster finds a confirmation of this disk. It has removed the other members.
+// A forced cluster finds the confirmation of this disk, and has removed the other members. After a
+// restore, the operator has kept the CAs, and so declared that the former disks are safe.
 absl::Status AuthoritySync::RevokeLeftBehind(const pki::Registry& registry) const {
   const auto& ids = registry.root_certificate_ids;
-  if (!std::ranges::contains(std::views::values(ids), root_certificate_id_)) {
-    return absl::OkStatus();
-  }
+  const bool is_forced = std::ranges::contains(std::views::values(ids), root_certificate_id_);
+  const auto name = is_forced ? std::optional<std::string>("") : std::nullopt;
   for (const auto& [confirmation, id] : ids) {
     if (id == root_certificate_id_) continue;
-    for (stelepb::SettingChange& change : pki::RevocationOfMember(registry, confirmation, "")) {
+    for (stelepb::SettingChange& change : pki::RevocationOfMember(registry, confirmation, name)) {
       stelepb::Command command;
       *command.mutable_setting() = std::move(change);
-      STELE_TRY(replica_.Propose(std::move(command)));
+      const absl::Status status = replica_.Propose(std::move(command));
+      // A store from before release 0.4.0 takes no revocations until it is finalized.
+      if (!status.ok() && !absl::IsFailedPrecondition(status)) return status;
     }
   }
   return absl::OkStatus();

@@ -119,7 +119,9 @@ absl::Status JoinService::UseToken(const Caller& caller, const std::string& id) 
   const auto setting = FindSetting(*caller.view, pki::InviteSetting(caller.request.secret()));
   stelepb::Invite invite;
   if (!setting || !invite.ParseFromString(setting->value())) {
-    return TokenRefused("the cluster does not know the token, which is mistyped or long expired");
+    return TokenRefused(
+        "the cluster does not know the token, which is mistyped, long expired, or older than a "
+        "revocation or a member's removal");
   }
   absl::Status status =
       CheckInvite(invite, caller.authorities, caller.request.kind() == JoinRequest::ENROL_AGENT, id,

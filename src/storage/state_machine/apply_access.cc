@@ -46,10 +46,12 @@ void RevokeFormerUsers(ApplyPass& pass, raft::Index index, const AuthState& befo
   if (!registry) return;
   const auto seconds = static_cast<std::uint64_t>(pass.state.newest_time.time_ms / 1000);
   for (const std::string& name : names) {
-    // `cert forget` leaves a generation behind. Users that never had a certificate cost no setting.
-    const bool may_have_forgotten =
-        after.FindUser(name) == nullptr && registry->generation_versions.contains(name);
-    if (!may_have_forgotten && pki::CertificateIdsOf(*registry, name).empty()) continue;
+    // `cert forget` leaves a generation behind, and a root may have made join tokens. Other users
+    // that never had a certificate cost no setting.
+    const bool may_have_others = after.FindUser(name) == nullptr &&
+                                 (registry->generation_versions.contains(name) ||
+                                  std::ranges::contains(before.FindUser(name)->roles(), kRootName));
+    if (!may_have_others && pki::CertificateIdsOf(*registry, name).empty()) continue;
     ChangeCertificates(pass, index, pki::RevocationOfUser(*registry, name, seconds));
   }
 }

@@ -66,12 +66,29 @@ class RemovedMemberTest(AccessCase):
 
     def test_a_forced_cluster_shuts_out_those_that_it_leaves_behind(self):
         survivor, lost = self.cluster(2)
+        token = self.fencing_token()
         survivor.end()
         lost.end()
         survivor.start("--force-new-cluster").ready()
         eventually(lambda: "ca-exposed" in self.findings(), "the finding")
         self.expect_revoked(lost.root_files)
         self.expect_in(survivor.root_files, survivor)
+        # The lost member may have granted the lock again, at revisions that the survivor lacks.
+        self.assertGreater(self.fencing_token(), token + 1_000_000_000)
+
+    def fencing_token(self):
+        return int(self.stele("lock", "L", "--", "printenv", "STELE_FENCING_TOKEN"))
+
+    def test_a_token_ends_with_the_access_of_anyone_who_may_have_made_it(self):
+        self.init()
+        self.stele("cert", "issue", "alice", "--role=root")
+        self.stele("user", "add", "bob:secret")
+        self.stele("user", "grant-role", "bob", "root")
+        for words in ["cert", "revoke", "alice"], ["user", "delete", "bob"]:
+            token = self.invite()
+            self.stele(*words)
+            self.joiner(token).start().wait_for_log("older than a revocation")
+        self.joiner().start().ready()
 
 
 class ClientTest(AccessCase):
@@ -133,6 +150,21 @@ class ClientTest(AccessCase):
                    "--new-cas", "--data-dir=restored"]
         self.assertIn("add --old-users", self.stele(*restore, code=1))
         self.stele(*restore, "--old-users")
+
+    def test_a_restore_with_the_cas_shuts_out_the_former_members(self):
+        former, key, url = self.init(), self.root / "key", f"file://{self.root}/archive"
+        (self.root / "archive").mkdir()
+        key.write_text("k" * 64)
+        client = self.issue("alice", "alice")
+        self.enable_backup(url, key)
+        former.stop()
+        restored = self.member("--init")
+        self.stele("snapshot", "restore", url, f"--key-file={key}",
+                   f"--data-dir={restored.data_dir}")
+        self.first = restored.start().ready()
+        self.expect_revoked(former.root_files)
+        self.expect_in(client)
+        self.assertNotIn("ca-exposed", self.findings())
 
     def enable_backup(self, url, key):
         self.stele("backup", "enable", url, f"--key-file={key}", "--same-disk", "--yes")
