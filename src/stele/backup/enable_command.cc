@@ -282,15 +282,18 @@ class EnableCommand {
       if (flags_->IsGiven("key-file")) config.clear_key_file();
       STELE_TRY(access_.Fill(&config));
     }
-    if (!continues || flags_->IsGiven("keep")) config.set_keep_ms(absl::ToInt64Milliseconds(keep_));
-    if (!continues || flags_->IsGiven("interval")) {
-      config.set_interval_ms(absl::ToInt64Milliseconds(interval_));
-    }
+    // These two also outlast `disable` and a change of the URL.
+    const stelepb::BackupConfig& former = stored.config ? *stored.config : stored.progress.access();
+    const auto given_or = [&](const char* flag, absl::Duration given, std::int64_t former_ms) {
+      return flags_->IsGiven(flag) || former_ms == 0 ? absl::ToInt64Milliseconds(given) : former_ms;
+    };
+    config.set_keep_ms(given_or("keep", keep_, former.keep_ms()));
+    config.set_interval_ms(given_or("interval", interval_, former.interval_ms()));
     SetGivenFlags(stored, &config);
     if (is_confirmed_) return config;
     const std::int64_t held_ms =
         stored.progress.newest_time_ms() - stored.progress.oldest_time_ms();
-    const bool is_shorter = !continues || config.keep_ms() < stored.config->keep_ms();
+    const bool is_shorter = former.keep_ms() == 0 || config.keep_ms() < former.keep_ms();
     if (stored.progress.url() == config.url() && is_shorter && config.keep_ms() < held_ms) {
       return cli::Failure(
           cli::kExitError,

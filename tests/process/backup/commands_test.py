@@ -354,6 +354,13 @@ class OutageTest(ArchiveCase):
     def test_a_deleted_log_is_a_gap_that_ends(self):
         self.check_loss_is_repaired("log")
 
+    def test_the_retention_outlasts_a_pause(self):
+        (member,) = self.bootstrap(1)
+        self.enable(member, "--keep=90d")
+        self.assertEqual(self.ask(member, "backup", "disable").returncode, 0)
+        self.enable(member)
+        self.assertIn("Keeps 2160h", self.ask(member, "backup", "status").stdout)
+
     def test_retention_keeps_the_promised_interval(self):
         (member,) = self.bootstrap(1)
         self.enable(member, "--keep=2s")
