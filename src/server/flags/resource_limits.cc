@@ -67,8 +67,9 @@ ResourceLimits PlanResourceLimits(const Options& options, std::uint64_t memory_b
   limits.light_calls = options.max_open_calls != 0 ? 0 : limits.open_calls / 32;
   limits.silent_calls = flag_or(options.max_silent_calls, share / 2 / (2 * kOneKiB));
   limits.pending_writes = flag_or(options.max_pending_writes, share / kOneKiB);
+  // A waiting write is in memory about three times, and the leader also has those of the others.
   limits.pending_write_bytes =
-      options.max_pending_writes != 0 ? std::max(2 * share, 256 * kOneMiB) : 2 * share;
+      std::max(share - 16 * kOneMiB, (options.max_pending_writes != 0 ? 256 : 16) * kOneMiB);
   limits.leases = flag_or(options.max_leases, 2 * share / 256);
   limits.scarce_leases = flag_or(options.max_leases, limits.leases / 4 * 3);
   limits.watch_bytes = flag_or(options.watch_memory_bytes, 2 * share);

@@ -74,9 +74,10 @@ std::string LossProblem(const stelepb::BackupConfig& config, const stelepb::Arch
       Without({proof.losses().begin(), proof.losses().end()},
               {config.accepted_losses().begin(), config.accepted_losses().end()});
   if (losses.empty()) return "";
-  return absl::StrCat("the newest state can be restored, but not ", Describe(losses),
-                      "; check the storage, unless a leader failed just after members had joined. "
-                      "Then run `stele backup enable URL --accept-loss`");
+  return absl::StrCat(
+      "the newest state can be restored, but not ", Describe(losses),
+      "; check the storage, unless the leader's log says that the WAL no longer had "
+      "those entries. Then run `stele backup enable URL --accept-loss`");
 }
 
 }  // namespace stele::archive

@@ -275,7 +275,7 @@ absl::StatusOr<bool> Uploader::UploadLog() {
   absl::StatusOr<std::vector<raft::Entry>> entries = std::vector<raft::Entry>();
   if (first <= state.position.index) {
     // More than a full segment, so that a busy leader still reaches the end and records its digest.
-    entries = source_.Entries(first, state.position.index, 2 * kSegmentBytes);
+    entries = source_.Entries(first, state.position.index, kSegmentBytes / 4 * 5);
   }
   if (absl::IsOutOfRange(entries.status())) {
     source_.Warn(absl::StrCat("the WAL no longer has entry ", first,

@@ -45,7 +45,8 @@ class BoundedMemoryTest(MembersTest):
         for cgroup in cgroups:
             self.addCleanup(cgroup.remove)
         # The members share the cores with the test, and an election is not its subject.
-        self.members = self.prepare(3, ["--quota-backend-bytes=17179869184", "--election-timeout=5000"])
+        self.members = self.prepare(3, ["--quota-backend-bytes=17179869184",
+                                        "--election-timeout=5000"])
         for member, cgroup in zip(self.members, cgroups):
             member.wrap = cgroup.wrap
         self.members.start()
@@ -65,7 +66,8 @@ class BoundedMemoryTest(MembersTest):
 
     def expect_alive(self):
         for member in self.members:
-            self.assertFalse(member.has_exited(), f"{member.name} ended with {member.process.poll()} "
+            self.assertFalse(member.has_exited(),
+                             f"{member.name} ended with {member.process.poll()} "
                              f"(seed {SEED}) after {list(self.recent)}\n{member.log()[-1500:]}")
 
     def attempt(self, method, action, request=None):
@@ -166,7 +168,8 @@ class BoundedMemoryTest(MembersTest):
         self.assertTrue(answer.status < 500 or TIMED_OUT in answer.text, answer.text[:300])
 
     def use_queues(self):
-        name, lease = b"/queue/" + self.random.group().filler, self.ask("Lease", "LeaseGrant", TTL=600)
+        name = b"/queue/" + self.random.group().filler
+        lease = self.ask("Lease", "LeaseGrant", TTL=600)
         self.attempt("LeaseKeepAlive", lambda: self.members[0].call("lease/keepalive", ID=lease.ID))
         self.ask("Lease", "LeaseLeases")
         if held := self.ask("Lock", "Lock", name=name[:200_000], lease=lease.ID):
@@ -185,7 +188,8 @@ class BoundedMemoryTest(MembersTest):
             self.ask("Maintenance", method)
         self.read_some("Maintenance", "Snapshot", 100)
         voters = self.ask("Cluster", "MemberList").members
-        if added := self.ask("Cluster", "MemberAdd", peerURLs=["http://127.0.0.1:1"], isLearner=True):
+        if added := self.ask("Cluster", "MemberAdd", peerURLs=["http://127.0.0.1:1"],
+                             isLearner=True):
             self.ask("Cluster", "MemberUpdate", ID=added.member.ID, peerURLs=["http://127.0.0.1:2"])
             self.ask("Cluster", "MemberPromote", ID=added.member.ID)
             self.ask("Cluster", "MemberRemove", ID=added.member.ID)
@@ -203,7 +207,8 @@ class BoundedMemoryTest(MembersTest):
                 ("UserChangePassword", {"name": "app", "password": "second"}),
                 ("RoleGrantPermission", {"name": "app", "perm": {"permType": 2, **interval}}),
                 ("UserGrantRole", {"user": "app", "role": "app"}), ("UserGet", {"name": "app"}),
-                ("RoleGet", {"role": "app"}), ("UserList", {}), ("RoleList", {}), ("AuthStatus", {}),
+                ("RoleGet", {"role": "app"}), ("UserList", {}), ("RoleList", {}),
+                ("AuthStatus", {}),
                 ("AuthEnable", {})]:
             self.ask("Auth", method, client, **request)
         self.attempt("Authenticate", lambda: client.login("app", "second"))
@@ -218,6 +223,16 @@ class BoundedMemoryTest(MembersTest):
                                 ("UserRevokeRole", {"name": "app", "role": "app"}),
                                 ("RoleDelete", {"role": "app"}), ("UserDelete", {"name": "app"})]:
             self.ask("Auth", method, client, **request)
+
+    def put_at_once(self):
+        """Sends the largest values from many clients, faster than the members can store them."""
+        value = self.random.dice.randbytes(1_400_000)
+        clients = [WireClient(self.members[number % 2].address) for number in range(100)]
+        calls = [each.start("KV", "Put", key=b"crowd", value=value) for each in clients * 2]
+        for call in calls:
+            self.attempt("Put", call.result)
+        for client in clients:
+            client.close()
 
     def hashes(self):
         for member in self.members:
@@ -237,6 +252,7 @@ class BoundedMemoryTest(MembersTest):
             self.maintain()
             for stream in streams:
                 stream.cancel()
+        self.put_at_once()
         self.use_auth()
         self.ask("KV", "Txn", success=[
             {"request_put": {"key": b"last"}}, {"request_range": {"key": b"/", "range_end": b"0"}}])
@@ -253,7 +269,8 @@ class BoundedMemoryTest(MembersTest):
         for method in ("Range", "Txn", "Put", "RangeStream", "Watch"):
             self.assertGreater(self.outcomes[method, "served"], 0, method)
         totals = collections.Counter(outcome for _, outcome in self.outcomes.elements())
-        print(f"{dict(totals)}; {long_keys} of {GROUPS} groups had long keys; peak RSS {peaks} MiB", file=sys.stderr)
+        print(f"{dict(totals)}; {long_keys} of {GROUPS} groups had long keys; "
+              f"peak RSS {peaks} MiB", file=sys.stderr)
 
 
 def drain(stream):
@@ -269,7 +286,8 @@ def brief(value):
         return {name: brief(each) for name, each in value.items() if each}
     if isinstance(value, list):
         return [brief(each) for each in value[:4]]
-    return f"{value[:8]}+{len(value)}" if isinstance(value, (bytes, str)) and len(value) > 20 else value
+    is_long = isinstance(value, (bytes, str)) and len(value) > 20
+    return f"{value[:8]}+{len(value)}" if is_long else value
 
 
 if __name__ == "__main__":

@@ -122,7 +122,8 @@ class RandomRequests:
         """A few kilobytes that rewrite the largest values of the whole store."""
         keys = [group.key(index) for group in self.groups if group.value_bytes > 1_000_000
                 for index in range(group.count)]
-        return {"success": [{"request_put": {"key": key, "ignore_value": True, "ignore_lease": True}}
+        return {"success": [{"request_put": {"key": key, "ignore_value": True,
+                                             "ignore_lease": True}}
                             for key in keys[:128]]}
 
     def watch(self):
