@@ -77,7 +77,7 @@ class UnnoticedTest(MembersTest):
         first = member.call("maintenance/status")["header"]
         member.wipe()
         backup = self.root / f"{member.name}.snapshot"
-        self.stele("snapshot", "restore", backup, f"--name={member.name}",
+        self.stele("snapshot", "restore", backup, f"--name={member.name}", "--bump-revision=0",
                    f"--data-dir={member.data_dir}", f"--initial-cluster={member.initial_cluster}",
                    f"--initial-advertise-peer-urls={member.peer_url}")
         start_all([member])

@@ -114,7 +114,7 @@ class ManifestTest : public ::testing::Test {
     const std::unique_ptr<Engine> engine = Open({});
     STELE_CHECK(PutAndFlush(*engine, "value").ok());
     const std::unique_ptr<WriteBatch> batch = engine->NewBatch();
-    batch->Delete(Family::kRev, std::string(std::size_t{2} << 20U, 'k'));  // fills the MANIFEST
+    batch->Delete(Family::kRev, std::string(std::size_t{4} << 20U, 'k'));  // fills the MANIFEST
     STELE_CHECK(engine->Write(batch.get()).ok() && engine->Flush().ok());
     failing = Failing::kOfNewFiles;
     std::atomic<bool> given_up = false;

@@ -255,8 +255,10 @@ class FollowHistory {
     etcd_.Cut({1, 2, 3});
     site_.RunFor(kSecond);
     clients_.set_running(false);
-    while (!site_.RunUntil([this] { return Plan().is_forced(); }, 5 * kSecond)) {
-      Request(FollowRequest::FORCE);
+    for (int rounds = 0; !site_.RunUntil([this] { return Plan().is_forced(); }, 5 * kSecond);) {
+      if (++rounds > 20) throw Violation("stuck: no promotion by force: " + Plan().refusal());
+      // Another request would replace the one that is under way.
+      if (!Plan().has_request()) Request(FollowRequest::FORCE);
     }
     const FollowPlan plan = Plan();
     clients_.Forget(plan.promoted_revision());

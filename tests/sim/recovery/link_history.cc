@@ -18,17 +18,17 @@ class LinkHistory {
 
   void Play() {
     site_.RunFor(7 * kSecond);  // the links count as steady
-    const std::int64_t ttl = random_.Between(10, 25);
+    ttl_ = random_.Between(10, 25) * kSecond;
     stelepb::Command grant;
     grant.mutable_lease_grant()->set_id(1);
-    grant.mutable_lease_grant()->set_ttl_seconds(ttl);
-    lease_end_ = site_.now() + ttl * kSecond;
+    grant.mutable_lease_grant()->set_ttl_seconds(ttl_ / kSecond);
+    lease_end_ = latest_end_ = site_.now() + ttl_;
     Commit(grant);
     const std::uint64_t kind = random_.Below(3);
     if (kind == 0) RestartAll();
     if (kind == 1) DropLargePackets();
     if (kind == 2) CatchUpSlowly();
-    while (site_.now() < lease_end_ + kLateMax) Write();
+    while (site_.now() < latest_end_ + kLateMax) Write();
     Write();
     AwaitAll(30 * kSecond);
     site_.Check();
@@ -66,7 +66,7 @@ class LinkHistory {
     put.mutable_put()->set_value(std::string(kValueBytes, 'v'));
     Commit(put);
     const bool lives = Leader()->daemon()->member().replica().View()->Lease(1).has_value();
-    if (lives ? site_.now() >= lease_end_ + kLateMax : site_.now() < lease_end_) {
+    if (lives ? site_.now() >= latest_end_ + kLateMax : site_.now() < lease_end_) {
       throw Violation(lives ? "held: the dead lease has not ended" : "lease: it has ended early");
     }
     site_.RunFor(pause);
@@ -83,7 +83,10 @@ class LinkHistory {
     ++tally_["action: a rolling restart"];
     for (Machine* machine : site_.machines()) {
       for (auto writes = random_.Between(3, 10); writes > 0; --writes) Write();
+      const bool leads = machine == Leader();
       site_.Stop(machine);
+      if (leads)
+        latest_end_ = site_.now() + ttl_;  // its successor restarts the TTL, as etcd's does
       machine->Start();
       AwaitAll(30 * kSecond);
     }
@@ -122,7 +125,9 @@ class LinkHistory {
   RandomStream& random_;
   Site& site_;
   Tally& tally_;
+  Micros ttl_ = 0;
   Micros lease_end_ = 0;
+  Micros latest_end_ = 0;
 };
 
 }  // namespace
