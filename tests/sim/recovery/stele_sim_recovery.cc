@@ -104,13 +104,13 @@ bool FindCallMutants(bool from_known_seeds) {
   const auto find = [&](const char* name, Mutation mutation, std::uint64_t seed, const char* kind) {
     return FindMutant(name, mutation, from_known_seeds ? seed : 1, RunCallHistory, kind);
   };
-  return find("a clean-up deletes a granted lock", Mutation::kCleanUpByKey, 7, "unlocked:") &&
-         find("a late Unlock ends the next lock", Mutation::kReleasesLaterVersion, 17,
+  return find("a clean-up deletes a granted lock", Mutation::kCleanUpByKey, 19, "unlocked:") &&
+         find("a late Unlock ends the next lock", Mutation::kReleasesLaterVersion, 56,
               "unlocked:") &&
          find("a write outlives its call", Mutation::kProposesForEndedCall, 7, "late:") &&
          find("an expiry ends a later grant", Mutation::kExpiryById, 5, "lease:") &&
          find("an old image elects a leader", Mutation::kForgetsCommits, 7, "lost:") &&
-         find("a checkpoint shortens a later grant", Mutation::kCheckpointById, 143, "lease:");
+         find("a checkpoint shortens a later grant", Mutation::kCheckpointById, 327, "lease:");
 }
 
 int Main(int argc, char** argv) {
