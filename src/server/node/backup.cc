@@ -1,5 +1,6 @@
 #include "src/server/node/backup.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "src/server/enrolment/member_pki.h"
@@ -23,7 +24,8 @@ Backup::Backup(const Common* common, Disk* disk, ClusterMember* member, const Me
                     return space->level() != DiskSpace::Level::kEnough ||
                            space->shortage() == DiskSpace::Shortage::kInodes;
                   },
-              .hold_bytes = common->memory_budget.cache_bytes(),
+              .hold_bytes = std::min<std::uint64_t>(common->memory_budget.cache_bytes(),
+                                                    4 * common->memory_budget.queue_bytes),
               .open_location = std::move(open_location),
               .facts = &member->replica(),
               .forced_index = member->boot().origin().forced_index,
