@@ -80,6 +80,9 @@ std::unique_ptr<raft::RawNode> Replica::MakeRawNode() const {
       options_.election_timeout_ms * kTicksPerHeartbeat / options_.heartbeat_interval_ms);
   config.inflight_appends_max = kInflightAppendsMax;
   config.inflight_bytes_max = RaftLoop::Options().unsynced_bytes_max / 2;
+  FitToMemory(common_, 1, &config.inflight_bytes_max);
+  config.applying_bytes_max =
+      std::min(config.applying_bytes_max, common_.memory_budget.queue_bytes / 2);
   config.applies_unsynced = AppliesUnsynced;
   auto generator = std::make_shared<std::mt19937_64>(common_.host.RandomBits());
   return std::make_unique<raft::RawNode>(
@@ -100,6 +103,7 @@ void Replica::MakeRaftLoop(Transport* transport) {
   FitToMemory(common_, 2, &options.retention.catch_up_bytes);
   FitToMemory(common_, 8, &options.retention.snapshot_hold_bytes);
   FitToMemory(common_, 8, &options.retention.snapshot_hold_bytes_last);
+  FitToMemory(common_, 2, &options.unsynced_bytes_max);
   FitToMemory(common_, 3, &options.unapplied_bytes_max);
   // What may be under way when the next segment cannot be had: a pass of appends, and many votes.
   options.wal.room_min =
