@@ -52,7 +52,12 @@ absl::Status Jump(const RevisionJump& jump, StoredState* state) {
 }  // namespace
 
 RevisionJump JumpAbove(std::int64_t revision, std::int64_t newest) {
-  const std::int64_t target = (std::max(revision, newest) / kRevisionBump + 2) * kRevisionBump;
+  // A revision that has come from the clock must not get ahead of it, because two restores would
+  // then begin at the same one. A step of a million is one second.
+  constexpr std::int64_t kFromClockMin = 1000 * kRevisionBump;
+  newest = std::max(revision, newest);
+  const std::int64_t step = newest < kFromClockMin ? kRevisionBump : 1'000'000;
+  const std::int64_t target = (newest / step + 2) * step;
   return {.by = target - revision, .compact = true, .follows_clock = true};
 }
 

@@ -178,5 +178,18 @@ TEST_F(RestoreTest, ARenewalThatACrashInterruptedIsFinished) {
   EXPECT_FALSE(fs_.Exists(dir + "/member/mark"));
 }
 
+TEST(RevisionJumpTest, EachRestoreIsAboveTheOneSomeSecondsBefore) {
+  constexpr std::int64_t kNowMs = 1'800'000'000'000;
+  const auto restored = [](std::int64_t newest, std::int64_t unix_ms) {
+    return 5 + storage::JumpOfOneMember(storage::JumpAbove(5, newest), 5, unix_ms).by;
+  };
+  const std::int64_t first = restored(5, kNowMs);
+  const std::int64_t second = restored(first + 10, kNowMs + 3000);
+  EXPECT_GT(second, first + 10);
+  EXPECT_GT(restored(first + 10, kNowMs + 6000), second + 10);
+  EXPECT_GT(restored(5, kNowMs + 6000), second + 10);
+  EXPECT_GT(restored(first + 10, /*unix_ms=*/0), first + 10);
+}
+
 }  // namespace
 }  // namespace stele::server
