@@ -21,17 +21,6 @@ stelepb::SettingChange PutOfRevocation(const Registry& registry, const std::stri
   return change;
 }
 
-// Nobody knows who has made a token, and one is enough to become root.
-SettingChanges RemovalOfUnusedInvites(const Registry& registry) {
-  SettingChanges changes;
-  for (const auto& [name, invite] : registry.invites) {
-    if (!invite.used_by().empty()) continue;
-    changes.emplace_back().set_name(name);
-    changes.back().set_remove(true);
-  }
-  return changes;
-}
-
 void AddRevocationOfId(const Registry& registry, const std::string& id,
                        stelepb::Revocation revocation, SettingChanges* changes) {
   const auto record = registry.clients.find(kClientsPrefix + id);
@@ -41,6 +30,16 @@ void AddRevocationOfId(const Registry& registry, const std::string& id,
 }
 
 }  // namespace
+
+SettingChanges RemovalOfUnusedInvites(const Registry& registry) {
+  SettingChanges changes;
+  for (const auto& [name, invite] : registry.invites) {
+    if (!invite.used_by().empty()) continue;
+    changes.emplace_back().set_name(name);
+    changes.back().set_remove(true);
+  }
+  return changes;
+}
 
 std::vector<std::string> CertificateIdsOf(const Registry& registry, const std::string& user) {
   std::vector<std::string> ids;

@@ -18,6 +18,9 @@ using SettingChanges = std::vector<stelepb::SettingChange>;
 
 std::vector<std::string> CertificateIdsOf(const Registry& registry, const std::string& user);
 
+// Nobody knows who has made a join token, and one is enough to become root.
+SettingChanges RemovalOfUnusedInvites(const Registry& registry);
+
 // Ends the renewals of a certificate, and nothing else.
 SettingChanges RemovalOfRecord(const Registry& registry, const std::string& id);
 

@@ -33,25 +33,30 @@ void ChangeCertificates(ApplyPass& pass, raft::Index index, pki::SettingChanges 
 
 void RevokeFormerUsers(ApplyPass& pass, raft::Index index, const AuthState& before) {
   const AuthState& after = *pass.auth.state();
+  const auto is_root = [](const authpb::User* user) {
+    return user != nullptr && std::ranges::contains(user->roles(), kRootName);
+  };
   std::set<std::string> names;
+  bool has_lost_root = false;
   for (const auto& [name, user] : before.users()) {
-    if (after.FindUser(name) == nullptr) names.insert(name);
+    const authpb::User* const now = after.FindUser(name);
+    if (now == nullptr) names.insert(name);
+    has_lost_root |= now != user.get() && is_root(user.get()) && !is_root(now);
   }
   for (const auto& [name, user] : after.users()) {
     if (before.FindUser(name) == nullptr) names.insert(name);
   }
   // Members have certificates for root whether or not that user exists.
   names.erase(std::string(kRootName));
-  const auto registry = names.empty() ? std::nullopt : ManagedRegistry(pass);
+  const auto registry = names.empty() && !has_lost_root ? std::nullopt : ManagedRegistry(pass);
   if (!registry) return;
+  if (has_lost_root) ChangeCertificates(pass, index, pki::RemovalOfUnusedInvites(*registry));
   const auto seconds = static_cast<std::uint64_t>(pass.state.newest_time.time_ms / 1000);
   for (const std::string& name : names) {
-    // `cert forget` leaves a generation behind, and a root may have made join tokens. Other users
-    // that never had a certificate cost no setting.
-    const bool may_have_others = after.FindUser(name) == nullptr &&
-                                 (registry->generation_versions.contains(name) ||
-                                  std::ranges::contains(before.FindUser(name)->roles(), kRootName));
-    if (!may_have_others && pki::CertificateIdsOf(*registry, name).empty()) continue;
+    // `cert forget` leaves a generation behind. Users that never had a certificate cost no setting.
+    const bool may_have_forgotten =
+        after.FindUser(name) == nullptr && registry->generation_versions.contains(name);
+    if (!may_have_forgotten && pki::CertificateIdsOf(*registry, name).empty()) continue;
     ChangeCertificates(pass, index, pki::RevocationOfUser(*registry, name, seconds));
   }
 }

@@ -82,9 +82,11 @@ class RemovedMemberTest(AccessCase):
     def test_a_token_ends_with_the_access_of_anyone_who_may_have_made_it(self):
         self.init()
         self.stele("cert", "issue", "alice", "--role=root")
-        self.stele("user", "add", "bob:secret")
-        self.stele("user", "grant-role", "bob", "root")
-        for words in ["cert", "revoke", "alice"], ["user", "delete", "bob"]:
+        for name in "bob", "carol":
+            self.stele("user", "add", f"{name}:secret")
+            self.stele("user", "grant-role", name, "root")
+        for words in (["cert", "revoke", "alice"], ["user", "delete", "bob"],
+                      ["user", "revoke-role", "carol", "root"]):
             token = self.invite()
             self.stele(*words)
             self.joiner(token).start().wait_for_log("older than a revocation")
