@@ -7,12 +7,6 @@
 namespace stele::server {
 namespace {
 
-// What a read of this call may use, if one over gRPC may use `bytes_max`.
-std::size_t ReadBudget(const Call& call, std::size_t bytes_max) {
-  constexpr std::size_t kCopiesOnTheWayToJson = 6;
-  return call.Metadata(kGatewayMark) ? bytes_max / kCopiesOnTheWayToJson : bytes_max;
-}
-
 absl::Status ReadTooLargeError(std::size_t bytes_max) {
   if (bytes_max >= kMessageBytesMax) return MessageTooLargeError();
   return absl::ResourceExhaustedError(
@@ -32,7 +26,7 @@ void ReadInTurn(LargeAnswers& large, const std::shared_ptr<Call>& call, BoundedR
       call,
       [most = large.read_bytes_max(), call, fail,
        read = std::move(read)](std::size_t allowance) mutable {
-        const std::size_t budget = ReadBudget(*call, allowance);
+        const std::size_t budget = ResponseBudget(*call, allowance);
         const absl::Status status = read({.bytes_max = budget});
         if (absl::IsCancelled(status) && allowance < most) return false;
         if (!status.ok()) fail(absl::IsCancelled(status) ? ReadTooLargeError(budget) : status);

@@ -1,5 +1,6 @@
 #include "src/server/api/kv.h"
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
@@ -255,6 +256,15 @@ void Kv::Txn(CallPtr call, std::unique_ptr<pb::TxnRequest> request) const {
   if (absl::Status invalid = ValidateTxn(*request, limits.txn_ops_max); !invalid.ok()) {
     if (invalid == TooManyOpsError()) hits->Note(Limit::kTxnOperations);
     return call->Finish(invalid);
+  }
+  if (const std::size_t count = storage::OperationCount(*request);
+      count >
+      std::max(limits.txn_total_ops_max, 3 * static_cast<std::size_t>(limits.txn_ops_max))) {
+    hits->Note(Limit::kTxnOperations);
+    return call->Finish(absl::ResourceExhaustedError(
+        absl::StrCat("stele: the nested transactions have ", count,
+                     " operations, and this member has memory for ", limits.txn_total_ops_max,
+                     "; split them, or give the members more memory")));
   }
   const TxnNature nature = NatureOf(*request);
   if (nature.read_only) {

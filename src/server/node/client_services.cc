@@ -14,6 +14,7 @@
 #include "src/server/recovery/node_parts.h"
 #include "src/server/rpc/errors.h"
 #include "src/server/watch/watcher_list.h"
+#include "src/storage/state_machine/command_cost.h"
 
 namespace stele::server {
 namespace {
@@ -143,7 +144,8 @@ void ClientServices::MakeMethods(const Dependencies& deps) {
   const ClientPorts ports = MakePorts(deps);
   AddClientMethods(
       ports,
-      {.kv = {static_cast<int>(options.max_txn_ops), options.max_delete_keys},
+      {.kv = {static_cast<int>(options.max_txn_ops), options.max_delete_keys,
+              deps.common->memory_budget.queue_bytes / 4 / storage::kOperationBytes},
        .lease = {ttl_min, deps.leader_bound_streams, limits.leases,
                  [keeper = &deps.replica->lease_keeper()] { return keeper->lease_count(); },
                  limits.scarce_leases},

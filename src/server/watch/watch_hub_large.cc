@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/server/rpc/gateway_mark.h"
 #include "src/server/watch/watch_hub.h"
 
 namespace stele::server {
@@ -145,6 +146,9 @@ void WatchHub::FinishWholeRevision(const absl::Status& status) {
   for (Watcher* watcher : waiting) {
     if (!status.ok()) {
       CancelWithReason(watcher, status);
+    } else if (whole->bytes() >
+               ResponseBudget(*watcher->stream->call, options_.large_response_bytes)) {
+      CancelWithReason(watcher, TooLargeError(whole->selection().revision));
     } else if (HasRoom(watcher->stream)) {
       if (!chunks.empty()) WriteChunks(watcher, chunks, /*is_fragment=*/false);
       MovePastLargeRevision(watcher);

@@ -72,8 +72,10 @@ absl::Status WithLastGoodPoint(const absl::Status& status, const Position& posit
 ReplayOptions SmallReplayOptions() {
   constexpr std::size_t kCacheBytes = std::size_t{1} << 20U;
   ReplayOptions options;
-  options.engine.block_cache_bytes = 8 * kCacheBytes;
-  options.engine.memtable_bytes = 8 * kCacheBytes;
+  options.engine.block_cache_bytes = 4 * kCacheBytes;
+  options.engine.memtable_bytes = 4 * kCacheBytes;
+  options.engine.memtables_max = 2;
+  options.store.spill_bytes = 2 * kCacheBytes;
   options.engine.open_files_max = 64;
   options.store.meta_cache_bytes = 4 * kCacheBytes;
   options.store.value_cache_bytes = kCacheBytes;

@@ -37,6 +37,16 @@ std::size_t LongestKeyPut(const stelepb::Command& command) {
   return std::max(command.put().key().size(), LongestKeyPut(command.txn()));
 }
 
+std::size_t OperationCount(const etcdserverpb::TxnRequest& request) {
+  auto count = static_cast<std::size_t>(request.compare_size());
+  for (const Operations* branch : {&request.success(), &request.failure()}) {
+    for (const etcdserverpb::RequestOp& operation : *branch) {
+      count += 1 + (operation.has_request_txn() ? OperationCount(operation.request_txn()) : 0);
+    }
+  }
+  return count;
+}
+
 std::int64_t CostOf(const etcdserverpb::PutRequest& request) {
   return kKeyCost + static_cast<std::int64_t>(request.key().size() + request.value().size());
 }

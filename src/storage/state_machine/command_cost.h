@@ -21,6 +21,11 @@ std::int64_t CostOf(const stelepb::Command& command);
 // The length of the longest key that it may put, in any branch.
 std::size_t LongestKeyPut(const stelepb::Command& command);
 
+// The compares and operations of all branches, nested ones included.
+std::size_t OperationCount(const etcdserverpb::TxnRequest& request);
+// About the memory that one of those takes with its response, whatever its size on the wire.
+inline constexpr std::size_t kOperationBytes = 512;
+
 // Whether it changes keys, leases or history.
 inline bool ChangesData(const stelepb::Command& command) {
   return command.has_put() || command.has_delete_range() || command.has_txn() ||

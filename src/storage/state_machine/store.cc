@@ -12,6 +12,7 @@
 #include "src/storage/mutation.h"
 #include "src/storage/mvcc/meta_keys.h"
 #include "src/storage/mvcc/revision_rollback.h"
+#include "src/storage/state_machine/command_cost.h"
 #include "src/storage/state_machine/history.h"
 #include "src/storage/state_machine/packed_txn.h"
 #include "src/storage/state_machine/refound.h"
@@ -268,6 +269,7 @@ absl::Status Store::ApplyEntry(const raft::Entry& entry, ApplyOutput* output,
     const std::optional<std::size_t> unpacked = UnpackTxn(&command);
     STELE_CHECK(unpacked.has_value());
     *unpacked_bytes += *unpacked;
+    if (command.has_txn()) *unpacked_bytes += OperationCount(command.txn()) * kOperationBytes;
     absl::Status failure = ApplyCommandEntry(entry.id, &command, output, &effects.answer_code);
     if (!failure.ok()) return failure;
   }

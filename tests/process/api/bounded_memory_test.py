@@ -7,10 +7,12 @@ usage: bounded_memory_test.py --server STELED [TEST...]
 
 import collections
 import itertools
+import json
 import os
 import sys
 import threading
 import unittest
+import urllib.request
 
 import grpc
 import wire_client
@@ -234,6 +236,29 @@ class BoundedMemoryTest(MembersTest):
         for client in clients:
             client.close()
 
+    def nest_at_once(self):
+        """Small on the wire, and large in memory. The first size is served, and the second not."""
+        for width in 7, 20:
+            operations = [{"request_range": {"key": b"absent"}}] * width
+            for _ in range(3):
+                operations = [{"request_txn": {"success": operations}}] * width
+            operations.append({"request_put": {"key": b"nested"}})
+            calls = [self.clients[1].start("KV", "Txn", success=operations) for _ in range(8)]
+            results = [self.attempt("Txn", call.result) for call in calls]
+            self.assertEqual(any(results), width == 7, self.refusal)
+
+    def watch_as_json(self):
+        """The previous values of one delete fit into a response, but their JSON does not."""
+        value = self.random.dice.randbytes(1_000_000)
+        for number in range(55):
+            self.ask("KV", "Put", key=b"json/%d" % number, value=value)
+        create = {"key": b64("json/"), "range_end": b64("json0"), "prev_kv": True}
+        with urllib.request.urlopen(f"http://{self.members[0].address}/v3/watch",
+                                    json.dumps({"create_request": create}).encode(), 120) as stream:
+            self.assertIn(b"created", stream.readline())
+            self.ask("KV", "DeleteRange", key=b"json/", range_end=b"json0")
+            self.assertIn(b"watch with fragment", stream.readline())
+
     def hashes(self):
         for member in self.members:
             member.count("nothing")  # it has then applied all writes
@@ -253,6 +278,8 @@ class BoundedMemoryTest(MembersTest):
             for stream in streams:
                 stream.cancel()
         self.put_at_once()
+        self.nest_at_once()
+        self.watch_as_json()
         self.use_auth()
         self.ask("KV", "Txn", success=[
             {"request_put": {"key": b"last"}}, {"request_range": {"key": b"/", "range_end": b"0"}}])
