@@ -41,7 +41,8 @@ struct KeysOfLeases {
 absl::Status AddKeys(const storage::ReadView& view, storage::RangeBounds left,
                      pb::LeaseTimeToLiveResponse* response) {
   for (std::optional<std::string> from = ""; from;) {
-    STELE_TRY_ASSIGN(storage::KeyPage page, view.LeaseKeyPage(response->id(), *from));
+    STELE_TRY_ASSIGN(storage::KeyPage page,
+                     view.LeaseKeyPage(response->id(), *from, storage::KeyPage::kBytes));
     for (std::string& key : page.keys) {
       if (!left.Take(storage::RangeBounds::kKeyBytes / 2 + 2 * key.size())) {
         return storage::BeyondBoundsError();

@@ -210,8 +210,9 @@ class Forwarder::Write final : public RoutedRequest {
   void Send(const View& view) {
     if (conditions_.call != nullptr && conditions_.call->IsOver()) return Fail(CallOverError());
     const absl::Status refused = storage::CheckCommand(
-        view->auth(), command_,
-        [&](std::int64_t lease, std::string_view from) { return view->LeaseKeyPage(lease, from); });
+        view->auth(), command_, [&](std::int64_t lease, std::string_view from) {
+          return view->LeaseKeyPage(lease, from, storage::KeyPage::kBytes);
+        });
     if (!refused.ok()) return Fail(refused);
     std::optional<SourceCall> call = CallOfCommand(command_, TimeLeft());
     if (!call || TimeLeft() <= kRetryPause) return Fail(storage::NotServingError());

@@ -28,7 +28,8 @@ std::vector<std::int64_t> LeasesUsedDirectly(const FollowMember& member) {
         member.board->SinceLeaseUsed(lease.id) < kTtlPrecision) {
       continue;
     }
-    const absl::StatusOr<storage::KeyPage> keys = view->LeaseKeyPage(lease.id, "");
+    const absl::StatusOr<storage::KeyPage> keys =
+        view->LeaseKeyPage(lease.id, "", storage::KeyPage::kBytes);
     if (keys.ok() && !keys->keys.empty()) calls.push_back(TimeToLiveCall(lease.id, kLookTimeout));
   }
   const absl::Duration began = member.Now();

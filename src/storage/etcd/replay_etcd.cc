@@ -124,7 +124,7 @@ absl::StatusOr<EtcdAccess> JudgeAccess(const ReadView& view, const stelepb::Comm
   if (command.has_auth()) return verdict(auth.CheckRoot(caller));
   absl::Status read;
   const KeysOfLease keys_of_lease = [&](std::int64_t lease, std::string_view from) {
-    absl::StatusOr<KeyPage> page = view.LeaseKeyPage(lease, from);
+    absl::StatusOr<KeyPage> page = view.LeaseKeyPage(lease, from, KeyPage::kBytes);
     read.Update(page.status());
     return page;
   };

@@ -285,7 +285,7 @@ class ReadView {
   virtual std::vector<stelepb::MemberRecord> Members() const = 0;         // by id
   // The first keys of LeaseKeys that are not less than `from`.
   virtual absl::StatusOr<KeyPage> LeaseKeyPage(std::int64_t id, std::string_view /*from*/,
-                                               std::size_t /*bytes_max*/ = KeyPage::kBytes) const {
+                                               std::size_t /*bytes_max*/) const {
     return KeyPage{.keys = LeaseKeys(id), .next = std::nullopt};
   }
   // Ids that were members once and never will be again, ascending.
