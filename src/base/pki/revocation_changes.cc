@@ -21,14 +21,6 @@ stelepb::SettingChange PutOfRevocation(const Registry& registry, const std::stri
   return change;
 }
 
-void AddRevocationOfId(const Registry& registry, const std::string& id,
-                       stelepb::Revocation revocation, SettingChanges* changes) {
-  const auto record = registry.clients.find(kClientsPrefix + id);
-  if (record != registry.clients.end()) revocation.set_key_id(record->second.key_id());
-  changes->push_back(PutOfRevocation(registry, kRevokedIdsPrefix + id, std::move(revocation), 0));
-  changes->append_range(RemovalOfRecord(registry, id));
-}
-
 }  // namespace
 
 SettingChanges RemovalOfUnusedInvites(const Registry& registry) {
@@ -73,8 +65,11 @@ stelepb::SettingChange ChangeOfGeneration(const Registry& registry, const std::s
 
 SettingChanges RevocationOfId(const Registry& registry, const std::string& id,
                               stelepb::Revocation revocation) {
-  SettingChanges changes = RemovalOfUnusedInvites(registry);
-  AddRevocationOfId(registry, id, std::move(revocation), &changes);
+  const auto record = registry.clients.find(kClientsPrefix + id);
+  if (record != registry.clients.end()) revocation.set_key_id(record->second.key_id());
+  SettingChanges changes = {
+      PutOfRevocation(registry, kRevokedIdsPrefix + id, std::move(revocation), 0)};
+  changes.append_range(RemovalOfRecord(registry, id));
   return changes;
 }
 
@@ -87,8 +82,9 @@ SettingChanges RevocationOfMember(const Registry& registry, const std::string& c
   stelepb::Revocation revocation;
   revocation.set_user("root");
   if (name) revocation.set_removed_member(name->empty() ? hex_id : *name);
-  SettingChanges changes =
-      RevocationOfId(registry, has_id ? root->second : hex_id, std::move(revocation));
+  SettingChanges changes = RemovalOfUnusedInvites(registry);
+  changes.append_range(
+      RevocationOfId(registry, has_id ? root->second : hex_id, std::move(revocation)));
   changes.emplace_back().set_name(confirmation);
   changes.back().set_remove(true);
   return changes;
@@ -96,12 +92,12 @@ SettingChanges RevocationOfMember(const Registry& registry, const std::string& c
 
 SettingChanges RevocationOfUser(const Registry& registry, const std::string& user,
                                 std::uint64_t generation_min) {
-  SettingChanges changes = RemovalOfUnusedInvites(registry);
+  SettingChanges changes;
   stelepb::Revocation revocation;
   revocation.set_user(user);
   // The IDs come first, or one of them could be renewed into the new generation.
   for (const std::string& id : CertificateIdsOf(registry, user)) {
-    AddRevocationOfId(registry, id, revocation, &changes);
+    changes.append_range(RevocationOfId(registry, id, revocation));
   }
   changes.push_back(ChangeOfGeneration(
       registry, user, std::max(registry.revoked.GenerationOf(user) + 1, generation_min)));

@@ -12,7 +12,6 @@
 
 namespace stele::pki {
 
-// Each revocation also ends the join tokens that are unused.
 // A change that checks a version fails if another writer has made it already.
 using SettingChanges = std::vector<stelepb::SettingChange>;
 
@@ -32,8 +31,9 @@ stelepb::SettingChange ChangeOfGeneration(const Registry& registry, const std::s
 SettingChanges RevocationOfId(const Registry& registry, const std::string& id,
                               stelepb::Revocation revocation);
 
-// For a member that has left: revokes its pki/root, and removes its `confirmation`, which is the
-// name of a setting. With a `name`, which may be empty, the CAs count as exposed by it.
+// For a member that has left: revokes its pki/root, and removes the unused join tokens and its
+// `confirmation`, which is the name of a setting. With a `name`, which may be empty, the CAs count
+// as exposed by it.
 SettingChanges RevocationOfMember(const Registry& registry, const std::string& confirmation,
                                   const std::optional<std::string>& name);
 

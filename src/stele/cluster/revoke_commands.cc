@@ -106,6 +106,7 @@ class RevokeCommand {
           "this command is using that certificate; run it with another one, such as a member's "
           "pki/root");
     }
+    STELE_TRY(ChangeCertificates(caller, pki::RemovalOfUnusedInvites(registry)));
     stelepb::Revocation revocation;
     revocation.set_user(target.user);
     STELE_TRY(user_.empty()

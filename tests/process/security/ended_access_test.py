@@ -90,7 +90,10 @@ class RemovedMemberTest(AccessCase):
             token = self.invite()
             self.stele(*words)
             self.joiner(token).start().wait_for_log("older than a revocation")
-        self.joiner().start().ready()
+        token = self.invite()
+        self.stele("cert", "issue", "dave")
+        self.stele("user", "delete", "dave")
+        self.joiner(token).start().ready()
 
 
 class ClientTest(AccessCase):
