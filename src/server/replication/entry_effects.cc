@@ -31,6 +31,28 @@ bool StaysInStore(std::string_view setting) {
          setting.starts_with(pki::kInvitesPrefix) || setting == kLeaseCheckpointSetting;
 }
 
+bool MayApplyUnsynced(const raft::Entry& entry, std::uint64_t operation) {
+  using stelepb::Command;
+  switch (operation) {
+    case Command::kPut:
+    case Command::kDeleteRange:
+    case Command::kTxn:
+    case Command::kPackedTxn:
+    case Command::kCompact:
+    case Command::kLeaseGrant:
+    case Command::kLeaseRevoke:
+    case Command::kAlarm:
+    case Command::kAuth:
+    case Command::kFollow:
+    case Command::kStateCheck:
+      return true;
+    case Command::kSetting:
+      return StaysInStore(CommandOf(entry).setting().name());
+    default:
+      return entry.data.empty();
+  }
+}
+
 }  // namespace
 
 std::optional<std::set<std::int64_t>> LeasesRevokedAfter(const raft::RaftLog& log,
@@ -62,30 +84,8 @@ void Regrants::Read(const raft::RaftLog& log) {
   }
 }
 
-static bool AppliesUnsynced(const raft::Entry& entry, std::uint64_t operation) {
-  using stelepb::Command;
-  switch (operation) {
-    case Command::kPut:
-    case Command::kDeleteRange:
-    case Command::kTxn:
-    case Command::kPackedTxn:
-    case Command::kCompact:
-    case Command::kLeaseGrant:
-    case Command::kLeaseRevoke:
-    case Command::kAlarm:
-    case Command::kAuth:
-    case Command::kFollow:
-    case Command::kStateCheck:
-      return true;
-    case Command::kSetting:
-      return StaysInStore(CommandOf(entry).setting().name());
-    default:
-      return entry.data.empty();
-  }
-}
-
 bool AppliesUnsynced(const raft::Entry& entry) {
-  return AppliesUnsynced(entry, OperationOf(entry));
+  return MayApplyUnsynced(entry, OperationOf(entry));
 }
 
 std::size_t BatchLength(std::span<const raft::Entry> entries) {
@@ -93,7 +93,7 @@ std::size_t BatchLength(std::span<const raft::Entry> entries) {
   for (std::size_t i = 0; i < entries.size(); ++i) {
     const std::uint64_t operation = OperationOf(entries[i]);
     if (i > 0 && operation == stelepb::Command::kCompact) return i;
-    if (!AppliesUnsynced(entries[i], operation)) return i + 1;
+    if (!MayApplyUnsynced(entries[i], operation)) return i + 1;
   }
   return entries.size();
 }
