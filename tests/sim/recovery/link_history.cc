@@ -85,8 +85,8 @@ class LinkHistory {
       for (auto writes = random_.Between(3, 10); writes > 0; --writes) Write();
       const bool leads = machine == Leader();
       site_.Stop(machine);
-      if (leads)
-        latest_end_ = site_.now() + ttl_;  // its successor restarts the TTL, as etcd's does
+      // Its successor restarts the TTL, as etcd's does.
+      if (leads) latest_end_ = site_.now() + ttl_;
       machine->Start();
       AwaitAll(30 * kSecond);
     }
