@@ -50,7 +50,9 @@ if(CCACHE_PROGRAM AND PROJECT_IS_TOP_LEVEL AND NOT STELE_IS_QUICK)
 endif()
 find_program(MOLD_PROGRAM mold)
 if(MOLD_PROGRAM AND NOT CMAKE_CROSSCOMPILING)
-  add_link_options(-fuse-ld=mold)
+  # Without separate code, mold 1.10 can begin the RELRO segment in an unmapped page if the code
+  # ends just before a page does. Such a program cannot start.
+  add_link_options(-fuse-ld=mold LINKER:-z,separate-code)
   # Debian 13's mold cannot read the linker script by which GCC 16 adds libatomic. Nothing needs it.
   include(CheckLinkerFlag)
   check_linker_flag(CXX -fno-link-libatomic STELE_CAN_OMIT_LIBATOMIC)
