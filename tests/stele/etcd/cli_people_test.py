@@ -370,7 +370,8 @@ class CommandLine(unittest.TestCase):
         self.assertEqual(["lease"], self.bash_completes("stele le"))
         self.assertEqual({"grant", "keep-alive", "list", "revoke", "timetolive"},
                          set(self.bash_completes("stele lease ")))
-        self.assertEqual(["--ttl=", "--tls-server-name="], self.bash_completes("stele lock name --t"))
+        self.assertEqual(["--ttl=", "--tls-server-name="],
+                         self.bash_completes("stele lock name --t"))
         self.assertEqual(["hashkv"], self.bash_completes("stele --endpoints get endpoint ha"))
         self.assertIn("--endpoints=", self.bash_completes("stele --"))
         self.assertEqual([], self.bash_completes("stele get some-"))
