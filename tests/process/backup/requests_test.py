@@ -9,6 +9,7 @@ import unittest
 
 from archive_case import ArchiveCase
 from storages import MockS3
+from waiting import eventually
 
 
 class BucketCase(ArchiveCase):
@@ -19,12 +20,17 @@ class BucketCase(ArchiveCase):
     def requests_since(self, moment):
         return [each for each in list(self.s3.requests) if each[0] >= moment]
 
+    def has_read_the_lineage(self):
+        paths = [path for _, _, path in list(self.s3.requests)]
+        upload = max(at for at, path in enumerate(paths) if "/log/" in path)
+        return any("lineage" in path for path in paths[upload:])
+
     def idle_requests(self, interval_s, duration_s):
         members = self.bootstrap(3)
         self.enable(members[0], self.new_key(), f"--interval={interval_s}s")
         self.await_proof(members[0])
         self.put_archived(members[0], "k", "v")
-        time.sleep(2 * interval_s)  # the last upload is followed by a look at the lineage
+        eventually(self.has_read_the_lineage, "the look that follows the last upload")
         began = time.monotonic()
         time.sleep(duration_s)  # the period that is counted
         requests = [each for each in self.requests_since(began) if each[0] < began + duration_s]

@@ -126,13 +126,13 @@ class RevocationTest(SecureClientsTest):
 
     def test_a_member_replaces_its_revoked_files_for_root(self):
         first = self.init()
-        copy = shutil.copytree(first.root_files, self.root / "copy")
+        copy = self.copy_root_files(first, "copy")
         self.make_certificates_due()
         first.wait_until("renewed", lambda: key_in(first.root_files) != key_in(copy))
         self.stele("cert", "revoke", *self.ids_of(first.name))
         self.expect_revoked(copy)
         first.wait_until("had new files", lambda: not (first.root_files / "client.swap").exists())
-        copy = shutil.copytree(first.root_files, self.root / "second-copy")
+        copy = self.copy_root_files(first, "second-copy")
         self.expect_in(copy)
         self.stele("cert", "revoke", "--all-of=root")
         first.end()

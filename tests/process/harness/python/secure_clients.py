@@ -3,6 +3,7 @@
 import http.client
 import json
 import pathlib
+import shutil
 import ssl
 import subprocess
 import sys
@@ -54,6 +55,11 @@ class SecureClientsTest(SecureTest):
         self.run_client("stele", "user", "grant-role", user, "root")  # if the user exists
         self.stele("cert", "issue", user, "--role=root", "--out", directory, *flags)
         return self.root / directory
+
+    def copy_root_files(self, member, name):
+        """Leaves out the temporary files through which a running member replaces the others."""
+        return shutil.copytree(member.root_files, self.root / name,
+                               ignore=shutil.ignore_patterns("*.??????"))
 
     def connect(self, files, member=None, address=None):
         member = member or self.first
