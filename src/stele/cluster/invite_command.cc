@@ -1,6 +1,7 @@
 // stele member invite.
 #include <algorithm>
 #include <iostream>
+#include <ranges>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -60,6 +61,22 @@ absl::StatusOr<std::string> JoinAddresses(const client::Caller& caller) {
   return absl::StrJoin(addresses, ",");
 }
 
+// Access ends with its reason. A member's pki/root has no end but the member's removal, which ends
+// the tokens too.
+absl::Status CheckOwnAccessLasts(const cli::GlobalFlags& flags, const pki::Registry& registry,
+                                 absl::Time until) {
+  if (flags.cert.empty() || !flags.user.empty()) return absl::OkStatus();
+  STELE_TRY_ASSIGN(const std::string certificate, pki::ReadPrivateFile(flags.cert));
+  STELE_TRY_ASSIGN(const pki::CertificateFacts own, pki::Describe(certificate));
+  if (own.expires >= until ||
+      std::ranges::contains(std::views::values(registry.root_certificate_ids), own.client.id)) {
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(
+      "the token would outlive your certificate, which expires at " + cli::OutputTime(own.expires) +
+      "; give a shorter --ttl");
+}
+
 class InviteCommand {
  public:
   void Register(cli::FlagSet& flags) {
@@ -84,6 +101,7 @@ class InviteCommand {
     STELE_TRY_ASSIGN(const std::string addresses, JoinAddresses(caller));
     const pki::Token token{pki::IdOf(registry.authorities.current()), pki::RandomHex()};
     const absl::Time expires = absl::Now() + ttl_;
+    STELE_TRY(CheckOwnAccessLasts(session.flags(), registry, expires));
     stelepb::Invite invite;
     invite.set_authority_id(token.authority_id);
     invite.set_expires_ms(absl::ToUnixMillis(expires));

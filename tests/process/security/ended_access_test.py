@@ -5,7 +5,6 @@ usage: ended_access_test.py --server STELED [TEST...]
 
 import json
 import os
-import shutil
 import sys
 import unittest
 import urllib.request
@@ -36,7 +35,7 @@ class AccessCase(SecureClientsTest):
 class RemovedMemberTest(AccessCase):
     def test_it_may_remove_itself_and_keeps_nothing(self):
         first, second, _ = self.cluster(3)
-        copy = shutil.copytree(first.root_files, self.root / "copy")
+        copy = self.copy_root_files(first, "copy")
         self.first = second
         stream = self.open_watch(copy)
         self.stele("member", "remove", f"{self.listed()[first.name]['ID']:x}",
@@ -94,6 +93,13 @@ class RemovedMemberTest(AccessCase):
         self.stele("cert", "issue", "dave")
         self.stele("user", "delete", "dave")
         self.joiner(token).start().ready()
+
+    def test_a_token_does_not_outlive_the_certificate_of_its_maker(self):
+        self.init("--cert-lifetime=30m")
+        visitor = self.issue("visitor", "visitor", "--ttl=20m")
+        self.assertIn("shorter --ttl", self.stele("member", "invite", files=visitor, code=1))
+        self.stele("member", "invite", "--ttl=10m", files=visitor)
+        self.invite()  # pki/root lasts as long as its member
 
 
 class ClientTest(AccessCase):
