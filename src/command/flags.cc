@@ -34,9 +34,14 @@ absl::StatusOr<bool> ParseBool(const std::string& text) {
 }
 
 absl::Status Assign(Flag& flag, const std::string& value) {
+  if (flag.given && !flag.repeats && value != flag.given_text) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "--", flag.name, " takes one value, and was given two that differ; give it once"));
+  }
   absl::Status set = flag.set(value);
   if (set.ok()) {
     flag.given = true;
+    flag.given_text = value;
     return set;
   }
   const std::string shown =
@@ -54,7 +59,7 @@ void FlagSet::Add(const std::string& name, bool* target, const std::string& desc
     if (value.ok()) *target = *value;
     return value.status();
   };
-  flags_.push_back({name, '\0', true, *target ? "true" : "", description, set});
+  flags_.push_back({name, '\0', true, *target ? "true" : "", description, set, /*repeats=*/true});
 }
 
 void FlagSet::Add(const std::string& name, int64_t* target, const std::string& description) {
@@ -115,7 +120,8 @@ void FlagSet::Add(const std::string& name, std::vector<std::string>* target,
     }
     return absl::OkStatus();
   };
-  flags_.push_back({name, '\0', false, absl::StrJoin(*target, ","), description, set});
+  flags_.push_back(
+      {name, '\0', false, absl::StrJoin(*target, ","), description, set, /*repeats=*/true});
 }
 
 void FlagSet::AddRepeated(const std::string& name, std::vector<std::string>* target,
@@ -124,7 +130,13 @@ void FlagSet::AddRepeated(const std::string& name, std::vector<std::string>* tar
     target->push_back(text);
     return absl::OkStatus();
   };
-  flags_.push_back({name, '\0', false, "", description, set});
+  flags_.push_back({name, '\0', false, "", description, set, /*repeats=*/true});
+}
+
+void FlagSet::LetLastValueWin(absl::string_view names) {
+  for (const absl::string_view name : absl::StrSplit(names, ' ')) {
+    if (Flag* const flag = Find(std::string(name))) flag->repeats = true;
+  }
 }
 
 void FlagSet::Remove(const std::string& name) {

@@ -14,6 +14,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 
 namespace stele::cli {
@@ -25,7 +26,10 @@ struct Flag {
   std::string default_text;
   std::string description;
   std::function<absl::Status(const std::string&)> set;  // InvalidArgument says what is wrong
+  // If false, a second value that differs from the first is refused.
+  bool repeats = false;
   bool given = false;
+  std::string given_text = {};
 };
 
 class FlagSet {
@@ -45,6 +49,9 @@ class FlagSet {
   // Given alone it sets "true", like a bool. It takes another value only as `--name=value`.
   void AddSwitchOrValue(const std::string& name, std::string* target,
                         const std::string& description);
+  // For the flags that etcdctl has, which keep their last value. `names` are separated by spaces,
+  // and need not exist.
+  void LetLastValueWin(absl::string_view names);
   void Remove(const std::string& name);
   // Gives the flag added last a one-letter form.
   void Shorthand(char letter) { flags_.back().shorthand = letter; }

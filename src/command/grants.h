@@ -27,7 +27,8 @@ struct KeyGrant {
 };
 
 // What follows a refusal, before the commands that end it.
-inline constexpr char kGrantAdviceStart[] = "\nAs root, allow it for one of the user's roles:";
+inline constexpr char kGrantAdviceStart[] =
+    "\nAs root, allow it for a role of this user; every user of that role gains it:";
 
 // `stele role grant-permission ROLE ...`, quoted for a shell.
 std::string GrantCommand(const KeyGrant& grant);

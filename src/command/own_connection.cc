@@ -7,13 +7,8 @@
 namespace stele::cli {
 namespace {
 
-struct ConnectionWords {
-  std::string cluster;
-  std::string credentials;
-};
-
-ConnectionWords& NotedWords() {
-  static auto* const words = new ConnectionWords;
+std::string& NotedWords() {
+  static auto* const words = new std::string;
   return *words;
 }
 
@@ -24,19 +19,16 @@ void NoteOwnConnection(const GlobalFlags& values, const FlagSet& flags) {
     return flags.IsGiven(name) ? absl::StrCat(" --", name, "=", AsArgument(value)) : "";
   };
   const auto truth = [](bool value) { return value ? "true" : "false"; };
-  NotedWords().cluster = word("endpoints", absl::StrJoin(values.endpoints, ",")) +
-                         word("discovery-srv", values.discovery_srv) +
-                         word("discovery-srv-name", values.discovery_srv_name) +
-                         word("cacert", values.cacert) +
-                         word("tls-server-name", values.tls_server_name) +
-                         word("insecure-transport", truth(values.insecure_transport)) +
-                         word("insecure-skip-tls-verify", truth(values.insecure_skip_tls_verify));
-  NotedWords().credentials = word("cert", values.cert) + word("key", values.key) +
-                             word("user", values.user.substr(0, values.user.find(':')));
+  NotedWords() = word("endpoints", absl::StrJoin(values.endpoints, ",")) +
+                 word("discovery-srv", values.discovery_srv) +
+                 word("discovery-srv-name", values.discovery_srv_name) +
+                 word("cacert", values.cacert) + word("tls-server-name", values.tls_server_name) +
+                 word("insecure-transport", truth(values.insecure_transport)) +
+                 word("insecure-skip-tls-verify", truth(values.insecure_skip_tls_verify)) +
+                 word("cert", values.cert) + word("key", values.key) +
+                 word("user", values.user.substr(0, values.user.find(':')));
 }
 
-std::string OwnClusterWords() { return NotedWords().cluster; }
-
-std::string OwnConnectionWords() { return NotedWords().cluster + NotedWords().credentials; }
+std::string OwnConnectionWords() { return NotedWords(); }
 
 }  // namespace stele::cli

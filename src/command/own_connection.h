@@ -12,8 +12,7 @@ namespace stele::cli {
 // Called once, before the command runs. Only the flags on the command line count.
 void NoteOwnConnection(const GlobalFlags& values, const FlagSet& flags);
 
-// Each is empty, or flags with a space before each. They never have a password or a token.
-std::string OwnClusterWords();     // for a command that another user runs
-std::string OwnConnectionWords();  // also the credentials
+// Empty, or flags with a space before each. They never have a password or a token.
+std::string OwnConnectionWords();
 
 }  // namespace stele::cli

@@ -100,6 +100,10 @@ void GlobalFlags::Register(FlagSet& flags) {
   flags.Add("user", &user, "name[:password] of the user; prompts for a missing password");
   flags.Add("write-out", &write_out, "Output format: fields, json, protobuf, simple or table");
   flags.Shorthand('w');
+  flags.LetLastValueWin(
+      "auth-jwt-token cacert cert command-timeout dial-timeout discovery-srv discovery-srv-name "
+      "keepalive-time keepalive-timeout key max-recv-bytes max-request-bytes password user "
+      "write-out");
 }
 
 void GlobalFlags::RegisterConnection(FlagSet& flags) {

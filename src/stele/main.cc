@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "src/command/exit_status.h"
 #include "src/command/own_connection.h"
 #include "src/command/progress.h"
@@ -26,6 +25,14 @@
 namespace stele::cli {
 namespace {
 
+// The flags with one value that the commands of etcdctl and etcdutl have.
+constexpr char kFlagsOfEtcdctl[] =
+    "bump-revision consistency data-dir dest-cacert dest-cert dest-key dest-password dest-prefix "
+    "dest-user initial-advertise-peer-urls initial-cluster initial-cluster-token "
+    "initial-memory-map-size lease limit load max-create-rev max-mod-rev max-txn-ops "
+    "min-create-rev "
+    "min-mod-rev name new-user-password order peer-urls prefix rev sort-by ttl wal-dir";
+
 // A usage error in the form scripts and people know, with where to look.
 absl::Status UsageError(const std::string& message, const std::string& help_of,
                         ExitCode code = kExitError) {
@@ -34,15 +41,11 @@ absl::Status UsageError(const std::string& message, const std::string& help_of,
 }
 
 // A script that runs a command of etcdctl gets the server's words alone.
-absl::Status WithNextStep(const Command& command, Session& session, const absl::Status& status) {
+absl::Status WithNextStep(const Command& command, const absl::Status& status) {
   const std::string message(status.message());
   const bool is_terminal = isatty(STDERR_FILENO) == 1;
   if (status.ok() || (!is_terminal && !command.is_extension)) return status;
-  if (IsRefusal(message) && session.client().ok()) {
-    const DeniedUser user = DeniedUserOf({*session.client(), session.call_options()});
-    return Failure(ExitCodeOf(status),
-                   CompleteRefusal(message, user, /*keeps_lines=*/!is_terminal));
-  }
+  if (IsRefusal(message)) return Failure(ExitCodeOf(status), CompleteRefusal(message));
   return is_terminal ? Failure(ExitCodeOf(status), message + AdviceFor(message)) : status;
 }
 
@@ -71,6 +74,7 @@ class Program {
     FlagSet flags;
     Runner runner;
     if (command != nullptr) runner = command->prepare(flags);
+    if (command != nullptr && !command->is_extension) flags.LetLastValueWin(kFlagsOfEtcdctl);
     const FlagSet own = flags;
     global_flags.Register(flags);
     if (command != nullptr && TakesLockTimeout(*command)) AddLockTimeout(flags);
@@ -97,6 +101,10 @@ class Program {
                                         : HelpOf(*command, own));
       return absl::OkStatus();
     }
+    // etcdctl ignores such a word. It is not repeated, because it may be a secret.
+    if (has_stray_word && &server::BehaviorOf(argv0_) != &server::kUnderEtcdName) {
+      return UsageError(command->path + " takes no arguments", command->path, kExitBadArguments);
+    }
     absl::Status ready = GlobalFlags::ReadEnvironment(global, flags);
     if (!ready.ok()) return ready;
     if (ready = global_flags.Check(); !ready.ok()) return ready;
@@ -108,18 +116,15 @@ class Program {
     if (session.format() != Format::kSimple && session.format() != Format::kTable)
       Progress::Disable();
     if (session.format() == Format::kJson) ReserveOutputForJson();
-    absl::Status status = WithNextStep(*command, session, runner(session, *arguments));
-    // Like etcdctl's, some commands accept arguments that they do not use, silently in a script.
-    if (has_stray_word && ExitCodeOf(status) != kExitBadArguments && isatty(STDERR_FILENO) == 1) {
-      Warn(absl::StrCat(command->path, " takes no arguments, and has ignored \"",
-                        absl::StrJoin(*arguments, " "), "\""));
-    }
-    return status;
+    return WithNextStep(*command, runner(session, *arguments));
   }
 
  private:
   // etcdutl waits this long for a running etcd to unlock its database. Nothing here waits for that.
-  void AddLockTimeout(FlagSet& flags) { flags.Add("timeout", &lock_timeout_, ""); }
+  void AddLockTimeout(FlagSet& flags) {
+    flags.Add("timeout", &lock_timeout_, "");
+    flags.LetLastValueWin("timeout");
+  }
 
   static bool TakesLockTimeout(const Command& command) {
     return command.path == "defrag" || (command.is_local && !command.is_extension);
@@ -128,6 +133,7 @@ class Program {
   // The flags of a command, with targets of their own, for trying how it would read the words.
   struct TrialFlags {
     explicit TrialFlags(const Command& command) : runner(command.prepare(set)) {
+      if (!command.is_extension) set.LetLastValueWin(kFlagsOfEtcdctl);
       global.Register(set);
       if (TakesLockTimeout(command)) set.Add("timeout", &lock_timeout, "");
     }

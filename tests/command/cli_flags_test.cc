@@ -16,6 +16,7 @@ struct Fixture {
     set.Add("interactive", &interactive, "");
     set.Shorthand('i');
     set.Add("endpoints", &endpoints, "");
+    set.LetLastValueWin("write-out absent");
   }
 
   // The arguments, or the error as the only word.
@@ -44,6 +45,12 @@ TEST(Flags, AllForms) {
   EXPECT_EQ(f.Parse({"--hex=false", "-wtable"}), Words{});
   EXPECT_FALSE(f.hex);
   EXPECT_EQ(f.format, "table");
+}
+
+TEST(Flags, NoValueIsDroppedSilently) {
+  EXPECT_EQ(Fixture().Parse({"--limit=1", "--limit=2"}),
+            Words{"--limit takes one value, and was given two that differ; give it once"});
+  EXPECT_EQ(Fixture().Parse({"--limit=1", "--limit=1", "--endpoints=a", "--endpoints=b"}), Words{});
 }
 
 TEST(Flags, ArgumentsArriveUnchanged) {

@@ -11,7 +11,6 @@
 #include "src/command/exit_status.h"
 #include "src/command/fleet_root.h"
 #include "src/command/own_grants.h"
-#include "src/command/refusal.h"
 #include "src/stele/completion/typed_line.h"
 #include "src/stele/etcd/command_lookup.h"
 #include "src/stele/history/own_records.h"
@@ -78,8 +77,8 @@ Names RolesOf(const client::Caller& caller) {
   const auto listed = caller.client->RoleList(caller.options);
   if (listed.ok()) return {listed->roles().begin(), listed->roles().end()};
   if (!absl::IsPermissionDenied(listed.status())) return {};
-  const std::vector<std::string> own = cli::DeniedUserOf(caller).roles;
-  return {own.begin(), own.end()};
+  const auto own = caller.client->UserGet(cli::OwnUser(caller), caller.options);
+  return own.ok() ? Names(own->roles().begin(), own->roles().end()) : Names();
 }
 
 Names NamesInStore(Kind kind, cli::GlobalFlags& flags, const std::string& typed) {

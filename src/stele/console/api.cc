@@ -47,8 +47,7 @@ Answer Api::Call(const std::string& name, const Json& request) {
       cli::WithMissingGrants(answer.status(), caller_, GrantsOf(name, fields));
   const std::string message(denied.message());
   if (!cli::IsRefusal(message)) return denied;
-  return absl::PermissionDeniedError(
-      cli::CompleteRefusal(message, cli::DeniedUserOf(caller_), /*keeps_lines=*/false));
+  return absl::PermissionDeniedError(cli::CompleteRefusal(message));
 }
 
 Answer Api::Route(const std::string& name, Fields& fields) {

@@ -108,8 +108,8 @@ absl::Status Put(const PutFlags& flags, Session& session, const Arguments& argum
   if (!request.ok()) return request.status();
   auto client = session.client();
   if (!client.ok()) return client.status();
-  if (arguments.size() > 2) {
-    Warn("only the first word after the key is stored; put a value with spaces in quotes");
+  if (arguments.size() > 2 && &session.behavior() != &server::kUnderEtcdName) {
+    return Failure(kExitBadArguments, "put takes one value; write a value with spaces in quotes");
   }
   auto response = (*client)->Put(*request, session.call_options());
   if (!response.ok()) {

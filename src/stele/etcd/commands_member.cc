@@ -101,6 +101,11 @@ absl::Status Add(const MemberFlags& flags, Session& session, const Arguments& ar
   auto client = Begin(session);
   if (!client.ok()) return client.status();
   const bool is_secure = HasOwnAuthorities(session, *client);
+  if (is_secure && !flags.learner && &session.behavior() != &server::kUnderEtcdName) {
+    return Failure(kExitError,
+                   "nothing was changed: this voter would lack the cluster's certificates, and "
+                   "could not join; run `stele member invite` instead");
+  }
   auto response = (*client)->MemberAdd(*urls, flags.learner, session.call_options());
   if (!response.ok()) return CallFailure(session, response.status());
   const std::string what = response->member().islearner() ? "added as learner to" : "added to";

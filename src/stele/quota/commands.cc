@@ -11,6 +11,7 @@
 #include "src/base/status_macros.h"
 #include "src/base/text/json_fields.h"
 #include "src/base/text/printable.h"
+#include "src/client/server_errors.h"
 #include "src/command/own_grants.h"
 #include "src/command/progress.h"
 #include "src/command/result.h"
@@ -138,9 +139,6 @@ void WarnOfDoubts(const client::Caller& caller, const stelepb::QuotaUse& use) {
   }
   if (const auto auth = caller.client->AuthStatus(caller.options); auth.ok() && !auth->enabled()) {
     cli::Warn("authentication is off, so requests have no user and the quota has no effect yet");
-  } else if (absl::IsFailedPrecondition(
-                 caller.client->UserGet(use.name(), caller.options).status())) {
-    cli::Warn(absl::StrCat("there is no user ", text::Quoted(use.name())));
   }
 }
 
@@ -163,6 +161,11 @@ class SetCommand {
     if (!stored.ok()) return stored.status();
     Limits limits = stored->use.limits();
     STELE_TRY(ApplyFlags(name, &limits));
+    if (name.is_user &&
+        client::IsUserNotFound(caller.client->UserGet(name.name, caller.options).status())) {
+      return absl::NotFoundError(absl::StrCat("there is no user ", text::Quoted(name.name),
+                                              "; add it first with `stele user add`"));
+    }
     stelepb::SettingChange change;
     change.set_name(QuotaSetting(name));
     change.set_value(limits.SerializeAsString());

@@ -90,7 +90,7 @@ class EveryCommandTest(VolumeCase):
         done = self.quietly(*words, user=user, code=1)
         self.assertEqual(done.stdout, "", words)
         self.assertNotIn("root role", done.stderr, words)
-        advice = rf"^  stele --endpoints=\S+ role grant-permission user\d+-grant-1 .*?({FLEET}\S*)"
+        advice = rf"stele role grant-permission ROLE .*?({FLEET}\S*)"
         keys = re.findall(advice, done.stderr, re.M)
         self.assertTrue(keys, f"{words}: {done.stderr}")
         return set(keys)

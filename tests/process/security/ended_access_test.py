@@ -94,6 +94,12 @@ class RemovedMemberTest(AccessCase):
         self.stele("user", "delete", "dave")
         self.joiner(token).start().ready()
 
+    def test_no_voter_is_added_that_could_not_join(self):
+        self.init()
+        self.assertIn("member invite", self.stele(
+            "member", "add", "other", f"--peer-urls={self.member().peer_url}", code=1))
+        self.stele("put", "k", "v")
+
     def test_a_token_does_not_outlive_the_certificate_of_its_maker(self):
         self.init("--cert-lifetime=30m")
         visitor = self.issue("visitor", "visitor", "--ttl=20m")

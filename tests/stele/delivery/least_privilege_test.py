@@ -24,9 +24,9 @@ class LeastPrivilegeTest(DeliveryCase):
             self.call("auth/user/grant", user=name, role=name)
         self.call("auth/enable")
 
-    def grant(self, refusal, *expected, role="ROLE"):
+    def grant(self, refusal, *expected):
         """Runs the commands in a refusal."""
-        asked = re.findall(rf"stele role grant-permission {role} ([^\r\n]*)", refusal)
+        asked = re.findall(r"stele role grant-permission ROLE ([^\r\n]*)", refusal)
         self.assertCountEqual(asked, expected, refusal)
         for words in asked:
             self.stele(ROOT, "role", "grant-permission", "app", *shlex.split(words))
@@ -83,9 +83,9 @@ class LeastPrivilegeTest(DeliveryCase):
                                 (["get", "--from-key", "x"], "read --from-key x")]:
             self.assertEqual(self.stele(USER, *words, code=1),
                              "Error: etcdserver: permission denied\n")
-            self.grant(self.on_terminal(words, 5), expected, role="app-grant-1")
+            self.grant(self.on_terminal(words, 2), expected)
             self.stele(USER, *words)
-        self.grant(self.on_terminal(["watch", "k"], 6), "read k", role="app-grant-1")
+        self.grant(self.on_terminal(["watch", "k"], 3), "read k")
 
 
 if __name__ == "__main__":

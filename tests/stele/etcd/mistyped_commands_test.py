@@ -4,9 +4,9 @@ usage: mistyped_commands_test.py STELE_PROGRAM DIRECTORY_OF_STELED
 """
 
 import os
-import pty
 import subprocess
 import sys
+import tempfile
 import unittest
 
 from build_options import HAS_FLEET, require_fleet
@@ -55,18 +55,6 @@ class EffectsTest(unittest.TestCase):
         self.addCleanup(server.stop)
         server.wait_until_ready()
         self.endpoints = f"--endpoints={server.endpoint}"
-        self.person, self.terminal = pty.openpty()
-        self.addCleanup(os.close, self.person)
-        self.addCleanup(os.close, self.terminal)
-
-    def on_terminal(self, line):
-        """The exit code, and what the terminal shows of the standard error."""
-        code = run(line, stdin=self.terminal, stderr=self.terminal).returncode
-        os.write(self.terminal, b"$")
-        shown = b""
-        while not shown.endswith(b"$"):
-            shown += os.read(self.person, 1 << 16)
-        return code, shown.decode()
 
     def has_the_job(self):
         return "web" in run(f"{self.endpoints} fleet ps").stdout
@@ -77,12 +65,26 @@ class EffectsTest(unittest.TestCase):
         self.assertNotEqual(run(f"{self.endpoints} fleet st web").returncode, 0)
         self.assertTrue(self.has_the_job())
 
-    def test_an_ignored_argument_is_named(self):
-        for line in "defrag status", "endpoint health 127.0.0.1:1":
-            code, shown = self.on_terminal(f"{self.endpoints} {line}")
-            self.assertEqual(code, 0)
-            self.assertIn(f'has ignored "{line.split()[-1]}"', shown)
-        self.assertNotIn("ignored", self.on_terminal(f"{self.endpoints} status now")[1])
+    def test_nothing_that_was_typed_is_ignored(self):
+        for line, code, cause in [("defrag status", 128, "takes no arguments"),
+                                  ("endpoint health 127.0.0.1:1", 128, "takes no arguments"),
+                                  ("put k a b", 128, "in quotes"),
+                                  ("get k --at 1 --at 2", 1, "give it once"),
+                                  ("export --prefix=/a/ --prefix=/b/", 1, "give it once"),
+                                  ("quota set --for-user=nobody --reads=1", 1, "no user")]:
+            done = run(f"{self.endpoints} {line}")
+            self.assertEqual((done.returncode, done.stdout), (code, ""), line)
+            self.assertIn(cause, done.stderr)
+        self.assertEqual(run(f"{self.endpoints} get k").stdout, "")
+
+    def test_etcdctl_keeps_its_habits(self):
+        with tempfile.TemporaryDirectory() as directory:
+            os.symlink(os.path.abspath(STELE), f"{directory}/etcdctl")
+            for line in "put k a b", "member list all":
+                subprocess.run([f"{directory}/etcdctl", self.endpoints, *line.split()], check=True,
+                               env=clean_environment(), capture_output=True, timeout=60)
+        done = run(f"{self.endpoints} get k --rev=1 --rev=0 -w json -w simple")
+        self.assertEqual(done.stdout, "k\na\n")
 
 
 if __name__ == "__main__":

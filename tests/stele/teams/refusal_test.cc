@@ -16,17 +16,12 @@ std::string DeniedRead() {
   return std::string(WithGrantAdvice(DeniedError(), {KeyGrant::Read("/a b/")}).message());
 }
 
-TEST(RefusalTest, WidensNoRoleThatOthersMayShare) {
-  const DeniedUser user = {"ci", {"ci", "ci-grant-1", "shop"}};
-  EXPECT_EQ(CompleteRefusal(DeniedRead(), user, /*keeps_lines=*/false),
-            "etcdserver: permission denied\nTo allow it for ci, run as root:\n"
-            "  stele role add ci-grant-2 &&\n  stele user grant-role ci ci-grant-2 &&\n"
-            "  stele role grant-permission ci-grant-2 read --prefix '/a b/'");
-  EXPECT_TRUE(CompleteRefusal(DeniedRead(), user, true).starts_with(DeniedRead() + "\n"));
-}
-
-TEST(RefusalTest, AnUnknownUserKeepsThePlaceholder) {
-  EXPECT_EQ(CompleteRefusal(DeniedRead(), {}, /*keeps_lines=*/false), DeniedRead());
+TEST(RefusalTest, NamesTheGrantOrTheRootRole) {
+  EXPECT_EQ(CompleteRefusal(DeniedRead()),
+            "etcdserver: permission denied\nAs root, allow it for a role of this user; every user "
+            "of that role gains it: stele role grant-permission ROLE read --prefix '/a b/'");
+  EXPECT_EQ(CompleteRefusal("etcdserver: permission denied"),
+            "etcdserver: permission denied\nThis command needs a user with the root role.");
 }
 
 TEST(RefusalTest, ArgumentsAreSafeForShellsAndTerminals) {

@@ -76,7 +76,7 @@ class SharedClusterTest(TeamCase):
             answer = call(name)
             self.assertEqual((answer["total"], answer["is_partial"]), (total, True), answer)
         self.assertEqual({each["user"] for each in call("watchers")["watchers"]}, {"shop"})
-        self.assertIn("grant-permission shop-grant-1 read --prefix /search/",
+        self.assertIn("grant-permission ROLE read --prefix /search/",
                       call("folder", prefix="L3NlYXJjaC8="))
 
     def test_every_command_that_changes_keys_masks_and_takes_no_values(self):
