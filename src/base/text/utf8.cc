@@ -6,6 +6,8 @@
 #include <cstdint>
 #include <cwctype>
 
+#include "absl/strings/ascii.h"
+
 namespace stele::cli {
 namespace {
 
@@ -43,6 +45,12 @@ size_t AnnouncedLength(uint8_t lead) {
 char32_t LengthMin(size_t length) {
   constexpr std::array<char32_t, 5> kMin = {0, 0, 0x80, 0x800, 0x10000};
   return kMin.at(length);
+}
+
+// Independent of the user's own locale, so that output does not change with it. May be null.
+locale_t Utf8Locale() {
+  static const locale_t locale = newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
+  return locale;
 }
 
 }  // namespace
@@ -104,14 +112,28 @@ void AppendUtf8(uint32_t number, std::string& out) {
   append(0x80U | (number & 0x3fU));
 }
 
+std::string Lowercase(std::string_view text) {
+  std::string lower = absl::AsciiStrToLower({text.data(), text.size()});
+  if (Utf8Locale() == nullptr || std::ranges::all_of(lower, absl::ascii_isascii)) return lower;
+  lower.clear();
+  for (Rune rune; !text.empty(); text.remove_prefix(rune.length)) {
+    rune = DecodeRune(text);
+    if (rune.valid) {
+      AppendUtf8(towlower_l(rune.code_point, Utf8Locale()), lower);
+    } else {
+      lower += text.front();
+    }
+  }
+  return lower;
+}
+
 bool IsPrintable(char32_t code_point) {
   if (code_point < 0x7f) return code_point >= ' ';
   const bool invisible = std::ranges::any_of(kInvisible, [code_point](const Range& range) {
     return code_point >= range.first && code_point <= range.last;
   });
   if (invisible) return false;
-  // Independent of the user's own locale, so that output does not change with it.
-  static const locale_t locale = newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
+  const locale_t locale = Utf8Locale();
   // The container image has no locales. Unassigned code points then count as printable.
   if (locale == nullptr) return code_point > 0xa0 && code_point != 0x2028 && code_point != 0x2029;
   return iswprint_l(static_cast<wint_t>(code_point), locale) != 0;

@@ -24,6 +24,9 @@ size_t LeadingSpaceLength(std::string_view text);
 // `text` without such white space at either end.
 std::string_view TrimSpace(std::string_view text);
 
+// Bytes that are not UTF-8 stay as they are.
+std::string Lowercase(std::string_view text);
+
 // Letters, marks, numbers, punctuation, symbols and the ordinary blank.
 bool IsPrintable(char32_t code_point);
 

@@ -2,7 +2,7 @@
 stele_library(stele_console
   SOURCES access_calls.cc
           api.cc cluster_calls.cc commands.cc guard.cc history_calls.cc key_calls.cc plans.cc
-          service_calls.cc web_server.cc wire.cc
+          search_calls.cc service_calls.cc web_server.cc wire.cc
   LIBS stele_delivery stele_status stele_http)
 stele_optimize(0 stele_console)
 

@@ -9,8 +9,10 @@
 #include "src/stele/console/access_calls.h"
 #include "src/stele/console/history_calls.h"
 #include "src/stele/console/key_calls.h"
+#include "src/stele/console/search_calls.h"
 #include "src/stele/console/service_calls.h"
 #include "src/stele/status/commands.h"
+#include "src/stele/values/secrets.h"
 
 namespace stele::console {
 namespace {
@@ -19,9 +21,21 @@ namespace {
 std::vector<cli::KeyGrant> GrantsOf(const std::string& call, Fields& fields) {
   using enum cli::KeyGrant::Access;
   if (call == "folder" || call == "search") return {cli::KeyGrant::Read(fields.Bytes("prefix"))};
-  if (call == "key" || call == "history" || call == "revision") return {{kRead, fields.Range()}};
-  if (call == "preview-edit" || call == "preview-revert") return {{kReadWrite, fields.Range()}};
+  if (call == "key" || call == "history") return {{kRead, fields.Range()}};
+  if (call.starts_with("preview-")) return {{kReadWrite, fields.Range()}};
   return {};
+}
+
+// The pages of locks and services show text that programs have stored.
+void MaskStoredText(const std::string& field, bool is_metadata, Json& json) {
+  if (json.is_structured()) {
+    for (const auto& item : json.items()) MaskStoredText(item.key(), field == "meta", item.value());
+  } else if (json.is_string() && is_metadata && values::IsSecretName(field)) {
+    json = values::kMask;
+  } else if (json.is_string() &&
+             (is_metadata || field == "value" || field == "reason" || field == "note")) {
+    json = values::MaskText(json.get<std::string>());
+  }
 }
 
 }  // namespace
@@ -39,6 +53,9 @@ Api::Api(const cli::Session& session, const client::Caller& caller, bool allows_
 Answer Api::Call(const std::string& name, const Json& request) {
   Fields fields(request, schema_);
   Answer answer = Route(name, fields);
+  if (answer.ok() && (name == "locks" || name.starts_with("service")) && fields.View().masks) {
+    MaskStoredText("", /*is_metadata=*/false, *answer);
+  }
   if (absl::IsUnavailable(answer.status()) || absl::IsDeadlineExceeded(answer.status())) {
     return absl::UnavailableError(cli::CallFailure(session_, answer.status()).message());
   }
@@ -68,6 +85,7 @@ Answer Api::Route(const std::string& name, Fields& fields) {
   if (name == "watchers") return members_.Watchers();
   if (const auto call = added_.find(name); call != added_.end()) return call->second(fields);
   if (name == "preview-revert") return plans_.PreviewRevert(fields);
+  if (name == "preview-undo") return plans_.PreviewUndo(fields);
   if (name == "preview-edit") return plans_.PreviewEdit(fields);
   if (name != "commit") return absl::NotFoundError("there is no such call; reload the page");
   if (allows_writes_) return plans_.Commit(fields);

@@ -3,13 +3,11 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <set>
 #include <string>
 #include <utility>
 
-#include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "src/base/status_macros.h"
+#include "src/base/text/yaml_tree.h"
 #include "src/command/archive_reads.h"
 #include "src/stele/history/paired_secrets.h"
 #include "src/stele/history/point.h"
@@ -58,56 +56,16 @@ absl::StatusOr<stelepb::ListFolderResponse> ListFolderByRanges(const client::Cal
   return listed;
 }
 
-// One page of a search.
-class Search {
- public:
-  explicit Search(const std::string& text) : text_(absl::AsciiStrToLower(text)) {}
-
-  // Returns false once the page is full.
-  bool Take(const etcdserverpb::RangeResponse& piece) {
-    for (const mvccpb::KeyValue& kv : piece.kvs()) {
-      if (scanned_ >= kKeysMax || bytes_ >= kBytesMax || keys_.size() >= kMatchesMax) {
-        next_page_ = kv.key();
-        return false;
-      }
-      ++scanned_;
-      bytes_ += kv.key().size() + kv.value().size();
-      if (Matches(kv.key()) || Matches(kv.value())) keys_.push_back(Encoded(kv.key()));
-    }
-    return true;
-  }
-
-  void ContinueAt(std::string key) { next_page_ = std::move(key); }
-
-  Json Result() const {
-    return {{"keys", keys_}, {"scanned", scanned_}, {"next_page", Encoded(next_page_)}};
-  }
-
- private:
-  static constexpr std::int64_t kKeysMax = 50'000;
-  static constexpr std::size_t kBytesMax = std::size_t{32} << 20U;
-  static constexpr std::size_t kMatchesMax = 100;
-
-  bool Matches(const std::string& bytes) const {
-    return absl::StrContains(absl::AsciiStrToLower(bytes), text_);
-  }
-
-  const std::string text_;
-  Json keys_ = Json::array();
-  std::int64_t scanned_ = 0;
-  std::size_t bytes_ = 0;
-  std::string next_page_;
-};
-
 }  // namespace
 
 Answer ReadRevision(const client::Caller& caller, Fields& fields) {
   const std::string key = std::max(fields.Bytes("key"), std::string(1, '\0'));
   if (!fields.status().ok()) return fields.status();
-  STELE_TRY_ASSIGN(const auto read, caller.client->Range(client::GetOf(client::KeyRange::One(key),
-                                                                       {.count_only = true}),
-                                                         caller.options));
-  return Json{{"revision", read.header().revision()}};
+  const auto read = caller.client->Range(
+      client::GetOf(client::KeyRange::One(key), {.count_only = true}), caller.options);
+  if (absl::IsPermissionDenied(read.status())) return Json{{"revision", nullptr}};
+  if (!read.ok()) return read.status();
+  return Json{{"revision", read->header().revision()}};
 }
 
 Answer ReadFolder(const client::Caller& caller, Fields& fields) {
@@ -133,40 +91,6 @@ Answer ReadFolder(const client::Caller& caller, Fields& fields) {
   return Json{{"entries", std::move(entries)}, {"next_page", Encoded(listed->next_page())}};
 }
 
-Answer SearchKeys(const client::Caller& caller, Fields& fields) {
-  client::KeyRange range = client::KeyRange::Prefix(fields.Bytes("prefix"));
-  range.key = std::max(range.key, fields.Bytes("page"));
-  Search search(fields.Bytes("text"));
-  etcdserverpb::RangeRequest request =
-      client::GetOf(range, {.keys_only = !fields.Flag("in_values")});
-  if (!fields.status().ok()) return fields.status();
-  const absl::Status streamed = caller.client->RangeStream(
-      request, [&](const etcdserverpb::RangeResponse& piece) { return search.Take(piece); },
-      caller.options);
-  if (streamed.ok()) return search.Result();
-  if (!absl::IsUnimplemented(streamed)) return streamed;
-  request.set_limit(request.keys_only() ? 10'000 : 200);
-  STELE_TRY_ASSIGN(const auto read, caller.client->Range(request, caller.options));
-  if (search.Take(read) && read.more()) search.ContinueAt(read.kvs().rbegin()->key() + '\0');
-  return search.Result();
-}
-
-Answer LookUpKey(const client::Caller& caller, Fields& fields) {
-  const std::string prefix = fields.Bytes("prefix");
-  const std::string text = fields.Bytes("text");
-  if (!fields.status().ok()) return fields.status();
-  std::set<std::string> candidates = {prefix + text, text};
-  if (prefix.empty()) candidates.insert("/" + text);
-  Json keys = Json::array();
-  for (const std::string& key : candidates) {
-    const auto exact = caller.client->Range(
-        client::GetOf(client::KeyRange::One(key), {.keys_only = true}), caller.options);
-    if (exact.ok() && !exact->kvs().empty()) keys.push_back(Encoded(key));
-    if (absl::IsUnavailable(exact.status())) return exact.status();
-  }
-  return Json{{"keys", std::move(keys)}};
-}
-
 Answer ReadKey(const client::Caller& caller, Fields& fields) {
   const client::KeyRange range = client::KeyRange::One(fields.Range().key);
   const std::int64_t revision = fields.Number("revision");
@@ -186,10 +110,21 @@ Answer ReadKey(const client::Caller& caller, Fields& fields) {
               {"kind", view.kind},
               {"yaml", view.form == values::Form::kYaml ? view.Text() : ""},
               {"indented", is_json ? values::ForEditing(kv.value()) : ""},
+              {"is_yaml", view.form == values::Form::kText && CheckYamlMap(kv.value()).ok()},
               {"version", kv.version()},
               {"create_revision", kv.create_revision()},
               {"mod_revision", kv.mod_revision()},
               {"lease", LeaseText(kv.lease())}};
+}
+
+absl::Status CheckYamlMap(const std::string& value) {
+  text::Report report;
+  const auto documents = text::ParseYaml(
+      value, "the YAML", [](const std::string& text, int) { return text; }, report);
+  if (!report.status().ok()) return absl::InvalidArgumentError(report.status().message());
+  const bool is_map =
+      documents && !documents->empty() && documents->front().kind == text::Node::Kind::kMap;
+  return is_map ? absl::OkStatus() : absl::InvalidArgumentError("the YAML is no longer a map");
 }
 
 }  // namespace stele::console

@@ -2,16 +2,24 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <functional>
+#include <ranges>
+#include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "src/base/status_macros.h"
+#include "src/base/text/printable.h"
 #include "src/command/grants.h"
+#include "src/command/own_connection.h"
+#include "src/stele/console/key_calls.h"
 #include "src/stele/history/command_parts.h"
-#include "src/stele/history/paired_secrets.h"
+#include "src/stele/history/last_changes.h"
 #include "src/stele/history/point.h"
+#include "src/stele/history/undo_plan.h"
 #include "src/stele/values/json_text.h"
 
 namespace stele::console {
@@ -37,30 +45,52 @@ absl::StatusOr<absl::TimeZone> BrowserZone(Fields& fields) {
   return absl::FixedTimeZone(static_cast<int>(-absl::ToUnixSeconds(midnight)));
 }
 
+absl::Status WithBatchCommand(const absl::Status& status, const std::string& command) {
+  if (command.empty() || !client::IsTooLargeForOneRevision(status)) return status;
+  return absl::ResourceExhaustedError(absl::StrCat(status.message(), ", or run `stele ", command,
+                                                   " --batch-size 1000", cli::OwnConnectionWords(),
+                                                   "`, which is not atomic"));
+}
+
+// What overwrites or deletes comes first, and among those the latest writes.
+std::vector<const client::KeyChange*> InOrderOfLoss(const client::ChangePlan& plan) {
+  std::vector<const client::KeyChange*> changes;
+  changes.reserve(plan.changes.size());
+  for (const client::KeyChange& change : plan.changes) changes.push_back(&change);
+  std::ranges::stable_sort(changes, std::greater(), [](const client::KeyChange* change) {
+    return change->before ? change->before->mod_revision() : 0;
+  });
+  return changes;
+}
+
 }  // namespace
 
-Json Plans::Offer(client::ChangePlan plan, const values::ViewOptions& view) {
+Json Plans::Offer(client::ChangePlan plan, const client::KeyRange& range,
+                  const values::ViewOptions& view, const std::string& command,
+                  const LastChanges& last) {
   Json preview = {{"summary", history::PlanSummary(plan)},
                   {"total", plan.changes.size()},
                   {"changes", Json::array()},
                   {"skipped_total", plan.skipped.size()},
                   {"skipped", Json::array()}};
-  for (std::size_t i = 0; i < kKeysPreviewed; ++i) {
-    if (i < plan.changes.size()) {
-      const client::KeyChange& change = plan.changes[i];
-      values::ViewOptions options = view;
-      history::NotePairedSecret(&caller_, change, options);
-      Json& shown =
-          preview["changes"].emplace_back(DiffJson(change, {"now", "afterwards"}, options));
-      shown["type"] = !change.before ? "create" : change.after ? "update" : "delete";
+  for (const client::KeyChange* change : InOrderOfLoss(plan) | std::views::take(kKeysPreviewed)) {
+    Json& shown = preview["changes"].emplace_back(DiffJson(*change, {"now", "afterwards"}, view));
+    shown["type"] = !change->before ? "create" : change->after ? "update" : "delete";
+    if (const auto found = last.find(change->key()); found != last.end()) {
+      shown["last_change"] =
+          history::RevisionText(found->second.kv().mod_revision(), found->second);
     }
-    if (i < plan.skipped.size()) preview["skipped"].push_back(Encoded(plan.skipped[i]));
+  }
+  for (const std::string& key : plan.skipped | std::views::take(kKeysPreviewed)) {
+    preview["skipped"].push_back(Encoded(key));
   }
   if (plan.changes.empty()) return preview;
-  if (const absl::Status refusal =
-          allows_writes_ ? client::CheckPlan(caller_, plan) : absl::OkStatus();
-      !refusal.ok()) {
-    preview["refusal"] = std::string(refusal.message());
+  const absl::Status refusal = allows_writes_ ? client::CheckPlan(caller_, plan) : absl::OkStatus();
+  if (!refusal.ok()) {
+    preview["refusal"] =
+        std::string(cli::WithGrantAdvice(WithBatchCommand(refusal, command),
+                                         {{cli::KeyGrant::Access::kReadWrite, range}})
+                        .message());
     return preview;
   }
   const std::lock_guard lock(mutex_);
@@ -79,12 +109,48 @@ Answer Plans::PreviewRevert(Fields& fields) {
   if (!fields.status().ok()) return fields.status();
   if (!zone.ok()) return zone.status();
   STELE_TRY_ASSIGN(const client::Target target, client::ResolveTarget(caller_, range, to, *zone));
-  STELE_TRY_ASSIGN(client::ChangePlan plan,
-                   client::PlanRevert(caller_, range, target.revision, includes_leased));
-  Json preview = Offer(std::move(plan), view);
+  const std::string command =
+      absl::StrCat("revert ", range.end.empty() ? "" : "--prefix ",
+                   cli::AsArgument(fields.Bytes("key")), " --to ", target.revision);
+  absl::StatusOr<client::ChangePlan> plan =
+      client::PlanRevert(caller_, range, target.revision, includes_leased);
+  if (!plan.ok()) return WithBatchCommand(plan.status(), command);
+  std::set<std::string> keys;
+  for (const client::KeyChange& change : plan->changes) keys.insert(change.key());
+  const LastChanges last =
+      history::LastChanges(caller_, range, std::move(keys), target.revision + 1, plan->revision);
+  std::map<std::string, int> counts;
+  for (const auto& [key, change] : last) ++counts[text::Printable(change.user())];
+  counts.erase("");
+  Json preview = Offer(*std::move(plan), range, view, command, last);
+  preview["authors"] = Json::array();
+  for (const auto& [user, count] : counts) {
+    preview["authors"].push_back({{"user", user}, {"count", count}});
+  }
   preview["target"] = target.revision;
   preview["asked_ms"] = target.asked_ms;
   preview["written_ms"] = target.written_ms;
+  return preview;
+}
+
+Answer Plans::PreviewUndo(Fields& fields) {
+  const client::KeyRange range = fields.Range();
+  const std::int64_t revision = fields.Number("revision");
+  const bool skips_conflicts = fields.Flag("skips_conflicts");
+  const values::ViewOptions view = fields.View();
+  if (!fields.status().ok()) return fields.status();
+  const std::string command =
+      absl::StrCat("undo ", revision, " --prefix ", cli::AsArgument(fields.Bytes("key")));
+  absl::StatusOr<client::UndoPlan> undo = client::PlanUndo(
+      caller_, range, revision, /*includes_leased=*/false, client::PlanSize::kOneRevision);
+  if (!undo.ok()) return WithBatchCommand(undo.status(), command);
+  const std::string conflicts = client::ConflictLines(caller_, range, revision, *undo);
+  Json preview = Offer(std::move(undo->plan), range, view, command);
+  preview["conflicts"] = conflicts;
+  if (!conflicts.empty() && !skips_conflicts) {
+    preview.erase("plan");
+    preview["refusal"] = "later revisions have changed the same keys; undo those first";
+  }
   return preview;
 }
 
@@ -95,9 +161,11 @@ Answer Plans::PreviewEdit(Fields& fields) {
   if (!deletes) wanted[range.key] = fields.Bytes("value");
   const std::int64_t expected = fields.Number("mod_revision");
   const bool is_json = fields.Flag("is_json") && !deletes;
+  const bool is_yaml = fields.Flag("is_yaml") && !deletes;
   const values::ViewOptions view = fields.View();
   if (!fields.status().ok()) return fields.status();
   if (!range.end.empty()) return absl::InvalidArgumentError("edit one key at a time");
+  if (is_yaml) STELE_TRY(CheckYamlMap(wanted[range.key]));
   if (is_json) {
     client::RangeReader stored(caller_, range, 0);
     const mvccpb::KeyValue* const kv = stored.Peek();
@@ -112,13 +180,14 @@ Answer Plans::PreviewEdit(Fields& fields) {
     if (!before && expected != 0) {
       return absl::AbortedError("nothing was changed: another client has deleted this key");
     }
+    if (before && expected == 0) return absl::AbortedError("nothing was changed: this key exists");
     if (before && before->mod_revision() != expected) {
       return absl::AbortedError(
           absl::StrCat("nothing was changed: another client has written this key in revision ",
                        before->mod_revision()));
     }
   }
-  return Offer(*std::move(plan), view);
+  return Offer(*std::move(plan), range, view);
 }
 
 Answer Plans::Commit(Fields& fields) {

@@ -1,6 +1,6 @@
 # Points in the history, differences and guarded changes.
 stele_library(stele_history_plans
-  SOURCES batches.cc change_plan.cc key_diff.cc point.cc undo_plan.cc visible_keys.cc
+  SOURCES batches.cc change_plan.cc key_diff.cc last_changes.cc point.cc undo_plan.cc visible_keys.cc
   LIBS stele_command)
 stele_optimize(1 COLD stele_history_plans)
 

@@ -1,6 +1,4 @@
 // stele undo.
-#include <algorithm>
-#include <cstddef>
 #include <iostream>
 #include <utility>
 
@@ -13,44 +11,13 @@
 #include "src/command/result.h"
 #include "src/stele/history/command_parts.h"
 #include "src/stele/history/commands.h"
+#include "src/stele/history/last_changes.h"
 #include "src/stele/history/plan_review.h"
 #include "src/stele/history/point.h"
 #include "src/stele/history/undo_plan.h"
 
 namespace stele::history {
 namespace {
-
-// "revision 7 (TIME, user alice): message", as far as these are known.
-std::string RevisionText(std::int64_t revision, const stelepb::Change& change) {
-  std::string line = absl::StrCat("revision ", revision);
-  if (change.time_ms() != 0) {
-    absl::StrAppend(&line, " (", client::TimeText(change.time_ms()),
-                    change.user().empty() ? "" : ", user ", change.user(), ")");
-  }
-  if (!change.message().empty()) absl::StrAppend(&line, ": ", change.message());
-  return text::Printable(line);
-}
-
-void PrintConflicts(const client::Caller& caller, const client::UndoPlan& undo) {
-  constexpr std::size_t kConflictsShown = 100;
-  for (std::size_t i = 0; i < std::min(undo.conflicts.size(), kConflictsShown); ++i) {
-    stelepb::HistoryRequest request;
-    request.set_key(undo.conflicts[i]);
-    request.set_max_revision(undo.plan.revision);
-    request.set_limit(1);
-    const absl::StatusOr<stelepb::HistoryResponse> found = client::History(caller, request);
-    const std::string when =
-        found.ok() && !found->changes().empty()
-            ? RevisionText(found->changes(0).kv().mod_revision(), found->changes(0))
-            : "a later revision";
-    cli::Tell(absl::StrCat("Conflict: ", text::Printable(undo.conflicts[i]),
-                           " was changed again in ", when, "\n"));
-  }
-  if (undo.conflicts.size() > kConflictsShown) {
-    cli::Tell(
-        absl::StrCat(undo.conflicts.size() - kConflictsShown, " more conflicts are not shown.\n"));
-  }
-}
 
 // One line for each of the user's prefixes that the revision has changed.
 std::string CommandsByPrefix(const client::Caller& caller, std::int64_t revision) {
@@ -94,7 +61,7 @@ class UndoCommand {
         caller, client::KeyRange::Prefix(prefix_), revision, includes_leased_, review_.size());
     if (!undo.ok()) return Explain(caller, revision, undo.status());
     std::cerr << "Target: " << RevisionText(revision, undo->stamp) << "\n";
-    PrintConflicts(caller, *undo);
+    cli::Tell(client::ConflictLines(caller, client::KeyRange::Prefix(prefix_), revision, *undo));
     if (!undo->conflicts.empty() && !skips_conflicts_) {
       return absl::AbortedError(
           "nothing was changed: later revisions have changed the same keys; undo those first, or "

@@ -2,13 +2,16 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "src/base/status_macros.h"
+#include "src/base/text/printable.h"
 #include "src/client/server_errors.h"
 #include "src/command/archive_reads.h"
 #include "src/command/progress.h"
+#include "src/stele/history/last_changes.h"
 #include "src/stele/history/point.h"
 
 namespace stele::client {
@@ -115,6 +118,27 @@ absl::StatusOr<UndoPlan> PlanUndo(const Caller& caller, const KeyRange& range,
   undo.plan = planner.Finish(now, 0);
   undo.plan.guards_range = false;
   return undo;
+}
+
+std::string ConflictLines(const Caller& caller, const KeyRange& range, std::int64_t revision,
+                          const UndoPlan& undo) {
+  constexpr std::ptrdiff_t kConflictsShown = 100;
+  const std::ptrdiff_t count = std::min(std::ssize(undo.conflicts), kConflictsShown);
+  const std::set<std::string> shown(undo.conflicts.begin(), undo.conflicts.begin() + count);
+  const auto last = history::LastChanges(caller, range, shown, revision + 1, undo.plan.revision);
+  std::string lines;
+  for (const std::string& key : shown) {
+    const auto found = last.find(key);
+    absl::StrAppend(&lines, "Conflict: ", text::Printable(key), " was changed again in ",
+                    found == last.end()
+                        ? "a later revision"
+                        : history::RevisionText(found->second.kv().mod_revision(), found->second),
+                    "\n");
+  }
+  if (const std::ptrdiff_t more = std::ssize(undo.conflicts) - count; more > 0) {
+    absl::StrAppend(&lines, more, " more conflicts are not shown.\n");
+  }
+  return lines;
 }
 
 }  // namespace stele::client

@@ -23,4 +23,9 @@ struct UndoPlan {
 absl::StatusOr<UndoPlan> PlanUndo(const Caller& caller, const KeyRange& range,
                                   std::int64_t revision, bool includes_leased, PlanSize size);
 
+// A line for each of the first conflicts, which says who has changed the key again. The arguments
+// are those of PlanUndo.
+std::string ConflictLines(const Caller& caller, const KeyRange& range, std::int64_t revision,
+                          const UndoPlan& undo);
+
 }  // namespace stele::client

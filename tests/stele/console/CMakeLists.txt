@@ -1,6 +1,8 @@
 stele_python_test(stele_console_api_test api_test.py TIMEOUT 240)
 stele_python_test(stele_console_browser_test browser_test.py TIMEOUT 900 LONG WEIGHT 2)
 stele_python_test(stele_console_services_browser_test services_browser_test.py TIMEOUT 600 LONG WEIGHT 2)
+stele_python_test(stele_console_shared_use_browser_test shared_use_browser_test.py TIMEOUT 600 LONG
+  WEIGHT 2)
 stele_python_test(stele_websocket_browser_test websocket_browser_test.py TIMEOUT 300 LONG WEIGHT 2)
 if(STELE_FLEET)
   stele_python_test(stele_console_fleet_browser_test fleet_browser_test.py TIMEOUT 300 LONG WEIGHT 2)

@@ -15,7 +15,7 @@ __all__ = ["PATIENCE_S", "ConsoleCase", "b64", "main"]
 class ConsoleCase(CommandCase):
     def start_console(self, *flags):
         """Later calls go to this console."""
-        process = self.start("console", "--listen", "127.0.0.1:0", *flags)
+        self.console = process = self.start("console", "--listen", "127.0.0.1:0", *flags)
         self.assertTrue(select.select([process.stdout], [], [], PATIENCE_S)[0], "it prints no URL")
         line = process.stdout.readline().decode()
         found = re.fullmatch(r"Open (http://127\.0\.0\.1:(\d+)/)#token=(\w+)\n", line)

@@ -12,6 +12,7 @@ export const spent = {ms: 0};
 export const secrets = {areShown: false};
 
 const BUSY_AFTER_MS = 300;
+const PATIENCE_MS = 120_000;
 let slowCalls = 0;
 
 /** @param {number} more slow calls that are under way */
@@ -42,6 +43,7 @@ export function takeToken() {
 /** @param {string} name @param {object} [request] @returns {Promise<any>} */
 export async function call(name, request = {}) {
   let response;
+  let text;
   let isSlow = false;
   const timer = setTimeout(() => { isSlow = true; showBusy(1); }, BUSY_AFTER_MS);
   try {
@@ -49,7 +51,9 @@ export async function call(name, request = {}) {
       method: 'POST',
       headers: {'Content-Type': 'application/json', 'X-Stele-Token': localStorage.getItem(TOKEN) ?? ''},
       body: JSON.stringify({shows_secrets: secrets.areShown, ...request}),
+      signal: AbortSignal.timeout(PATIENCE_MS),
     });
+    text = await response.text();
   } catch {
     throw new CallError(0, 'the console does not answer; run `stele console` and open its URL');
   } finally {
@@ -57,8 +61,8 @@ export async function call(name, request = {}) {
     if (isSlow) showBusy(-1);
   }
   spent.ms += Number(response.headers.get('X-Stele-Took-Ms'));
-  if (response.ok) return response.json();
-  const body = await response.json().catch(() => ({}));
+  const body = response.headers.get('Content-Type')?.startsWith('application/json') ? JSON.parse(text) : {};
+  if (response.ok) return body;
   const otherwise = response.status === 413 ? 'the value is too large; use a smaller one'
     : `the console answered with HTTP status ${response.status}; reload the page`;
   throw new CallError(response.status, body.error ?? otherwise);

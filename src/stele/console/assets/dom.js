@@ -45,30 +45,43 @@ export function el(selector, ...children) {
   return /** @type {ElementOf<S>} */ (element);
 }
 
+const CONTROLS = 'a[href], button, input, [tabindex]';
+
+/** @param {Element} control @returns {string} what tells it from the others, also when it is drawn again */
+const identityOf = (control) =>
+  control.getAttribute('data-focus') ?? (control.id || control.getAttribute('href') || control.textContent || '');
+
+/**
+ * @param {Element} parent
+ * @returns {() => void} gives the focus back if its element in `parent` has been replaced. If that
+ *     has no successor, the control that is now in its place gets it.
+ */
+export function rememberFocus(parent) {
+  const focused = document.activeElement;
+  if (!focused || !parent.contains(focused)) return () => {};
+  const controls = () => /** @type {HTMLElement[]} */ ([...parent.querySelectorAll(CONTROLS)]);
+  const place = controls().findIndex((control) => control === focused);
+  return () => {
+    if (focused.isConnected) return;
+    const now = controls();
+    const same = [now[place], ...now].find((control) => control && identityOf(control) === identityOf(focused));
+    (same ?? now[place] ?? now.at(-1))?.focus({preventScroll: true});
+  };
+}
+
 /** @type {WeakMap<Element, string>} */
 const drawn = new WeakMap();
 
 /**
- * Fills `parent` unless it already shows `state`, so that a refresh keeps the focus, the selection
- * and the scroll position.
+ * Fills `parent` unless it already shows `state`, so that a refresh keeps the selection and the
+ * scroll position. The focus stays in any case.
  * @param {Element} parent @param {unknown} state @param {() => Child} draw
  */
 export function redraw(parent, state, draw) {
   const text = JSON.stringify(state);
   if (drawn.get(parent) === text) return;
   drawn.set(parent, text);
+  const restoreFocus = rememberFocus(parent);
   fill(parent, draw());
-}
-
-/**
- * Like `redraw`, and a link that has the focus keeps it if it is drawn again.
- * @param {HTMLElement} parent @param {unknown} state @param {() => Child} draw
- */
-export function redrawLinks(parent, state, draw) {
-  const focused = document.activeElement;
-  const hadFocus = parent.contains(focused);
-  redraw(parent, state, draw);
-  if (!hadFocus || focused?.isConnected) return;
-  Array.from(parent.querySelectorAll('a'))
-    .find((link) => link.textContent === focused?.textContent)?.focus({preventScroll: true});
+  restoreFocus();
 }

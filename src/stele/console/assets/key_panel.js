@@ -41,14 +41,10 @@ function secretsButton(timeline) {
   return button;
 }
 
-/** @param {Bytes} key @param {any} kv the version that is shown, whose secrets the editor needs */
-async function edit(key, kv) {
-  try {
-    const current = kv.is_masked ? await call('key', {key: btoa(key), shows_secrets: true}) : kv;
-    editKey(key, {...current, mod_revision: kv.mod_revision});
-  } catch (error) {
-    toast(/** @type {Error} */ (error).message);
-  }
+/** @param {Bytes} key @param {any} kv the version that is shown */
+function edit(key, kv) {
+  if (kv.is_masked) toast('The editor shows secrets, so choose “Show secrets” first.');
+  else editKey(key, kv);
 }
 
 /** @param {HTMLElement} root @param {AbortSignal} signal @param {Bytes} prefix */

@@ -27,7 +27,7 @@ export function showKeys({root, params, signal}) {
   const inValues = el('input', {type: 'checkbox', onchange: search});
   const under = el('input.grow', {placeholder: 'Only under this prefix', 'aria-label': 'Only under this prefix',
     onchange() {
-      setRoot(fromText(under.value));
+      setRoot(fromText(under.value), true);
       location.hash = linkTo('keys', {folder: tree.root});
     }});
   const offers = el('div.row.offers', {hidden: ''});
@@ -35,8 +35,12 @@ export function showKeys({root, params, signal}) {
   let access = null;
   let chosen = params;
 
-  /** @param {import('./bytes.js').Bytes} prefix */
-  function setRoot(prefix) {
+  /** A search keeps only to a prefix that the user has typed. @type {import('./bytes.js').Bytes} */
+  let searched = '';
+
+  /** @param {import('./bytes.js').Bytes} prefix @param {boolean} [isTyped] */
+  function setRoot(prefix, isTyped) {
+    searched = isTyped ? prefix : '';
     under.value = toText(prefix) ?? printable(prefix);
     tree.setRoot(prefix);
     search();
@@ -45,7 +49,7 @@ export function showKeys({root, params, signal}) {
   function search() {
     matches.hidden = text.value === '';
     tree.element.hidden = !matches.hidden;
-    found = matches.hidden ? null : new Search(tree.root, fromText(text.value), inValues.checked);
+    found = matches.hidden ? null : new Search(searched, fromText(text.value), inValues.checked);
     fill(matches, found?.element);
     refreshNow();
   }
@@ -84,8 +88,10 @@ export function showKeys({root, params, signal}) {
     const [first] = known.prefixes;
     if (first !== undefined) setRoot(first);
     choose(chosen);
-    if (known.isRestricted && first === undefined) return;
-    follow({signal, errors, key: () => tree.root, refresh: () => (found ?? tree).refresh()});
+    const hasTree = !known.isRestricted || first !== undefined;
+    follow({signal, errors, key: () => tree.root, async refresh() {
+      if (found || hasTree) await (found ?? tree).refresh();
+    }});
   });
   return choose;
 }

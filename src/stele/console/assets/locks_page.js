@@ -9,13 +9,13 @@ import {card, empty, mono, notice, pageHead, paramField, pill, table} from './wi
 const VALUE_CHARACTERS = 80;
 
 /** @param {string} title @param {any[][]} queues @returns {import('./dom.js').Child} */
-const queueTable = (title, queues) => queues.length > 0 && card(title, table(
+const queueTable = (title, queues) => queues.length > 0 && card(title, el('div.stacked', table(
   ['Name', 'State', 'Lease', 'Since', 'Host', 'User', 'Value'],
   queues.flatMap((queue) => queue.map((place, i) => [
     i === 0 && mono(place.name), pill(place.state),
     el('a.mono', {href: linkTo('keys', {key: atob(place.key)})}, place.lease),
     time(place.since_ms), place.host || '–', place.user || '–',
-    mono(place.value.slice(0, VALUE_CHARACTERS) || '–')]))));
+    mono(place.value.slice(0, VALUE_CHARACTERS) || '–')])))));
 
 /** @param {any} answer @returns {import('./dom.js').Child} */
 function drawLocks({places, total}) {

@@ -1,5 +1,5 @@
 // A card with a table that may have thousands of rows, of which it draws one page.
-import {el, redrawLinks} from './dom.js';
+import {el, redraw} from './dom.js';
 import {number} from './format.js';
 import {card, table} from './widgets.js';
 
@@ -47,7 +47,7 @@ export function pagedTable({title, headings, pageSize, row, nothing}) {
     // A disabled button would lose the focus.
     Object.assign(previous, {hidden: last === 0, ariaDisabled: String(page === 0)});
     Object.assign(next, {hidden: last === 0, ariaDisabled: String(page === last)});
-    redrawLinks(body, [shown, context], () => (shown.length > 0 ? table(headings, shown.map(row)) : nothing()));
+    redraw(body, [shown, context], () => (shown.length > 0 ? table(headings, shown.map(row)) : nothing()));
   }
 
   return {

@@ -19,15 +19,21 @@ function describeTarget({target, asked_ms: askedMs, written_ms: writtenMs}) {
 /** @param {any} preview @param {string} skipReason @returns {import('./dom.js').Child} */
 function describe(preview, skipReason) {
   const {summary, total, changes, skipped, skipped_total: skippedTotal, target, refusal} = preview;
+  /** @type {{authors?: {user: string, count: number}[], conflicts?: string}} */
+  const {authors = [], conflicts = ''} = preview;
   return [
     target && el('p.muted', {id: 'resolved'}, describeTarget(preview)),
     refusal && errorNotice(new Error(refusal)),
-    total === 0 ? notice('plain', 'There is nothing to change.')
+    conflicts && el('div.notice.warn', conflicts.split('\n').map((line) => el('div', line))),
+    authors.length > 0 && el('p.notice.warn', {id: 'authors'}, 'This takes back the changes of ',
+      authors.map(({user, count}, i) => [i > 0 && ', ', el('b', user), ` (${counted(count, 'key')})`]), '.'),
+    total === 0 ? !conflicts && notice('plain', 'There is nothing to change.')
       : el('p', `${target ? `Returning to revision ${target}` : 'This'} changes ${summary} in one revision.`),
     skippedTotal > 0 && el('div.notice.warn', `${counted(skippedTotal, 'key')} left unchanged, ${skipReason}:`,
       skipped.map((/** @type {string} */ key) => el('div', mono(printable(atob(key)))))),
     changes.map((/** @type {any} */ change) =>
-      el('div.planned', el('p', pill(change.type), ' ', mono(printable(atob(change.key)))), diffView(change))),
+      el('div.planned', el('p', pill(change.type), ' ', mono(printable(atob(change.key))),
+        change.last_change && el('span.muted', ` · last changed in ${change.last_change}`)), diffView(change))),
     total > changes.length &&
       notice('plain', `${number(total - changes.length)} more are not shown, and will change too.`)];
 }
@@ -50,6 +56,7 @@ export function openPreview({title, verb, form, ask, skipReason = () => '', star
   const dialog = openDialog(title, form, result, el('footer.row', session.allows_writes && message,
     !session.allows_writes && el('span.grow.muted', 'To write, start the console with --allow-writes.'),
     el('button', {onclick: () => dialog.close()}, 'Cancel'), previewButton, commitButton));
+  const unsaved = notice('warn', 'Your text is not saved. Choose Cancel to discard it.');
   let plan = 0;
   // Counts withdrawals, so that a late answer for older input is dropped.
   let round = 0;
@@ -84,19 +91,32 @@ export function openPreview({title, verb, form, ask, skipReason = () => '', star
   }
 
   async function commit() {
+    previewButton.focus();
     commitButton.disabled = true;
+    result.prepend(notice('plain', 'Writing…'));
     try {
       const {revision, warning} = await call('commit', {plan, message: message.value});
       dialog.close();
       toast(`Written in revision ${revision}${warning ? `, but ${warning}` : ''}.`);
       onWritten?.();
-    } catch (error) {
-      fail(/** @type {Failure} */ (error));
+    } catch (caught) {
+      const error = /** @type {Failure} */ (caught);
+      fail(error.status === 0 ? new Error('no answer has arrived, so the change may or may not have been made; ' +
+        'preview it again to see what is left') : error);
     }
     refreshNow();
   }
 
-  form?.addEventListener('input', withdraw);
+  let isEdited = false;
+  form?.addEventListener('input', (event) => {
+    isEdited ||= event.target instanceof HTMLTextAreaElement;
+    withdraw();
+  });
+  dialog.addEventListener('keydown', (event) => {
+    if (event.key !== 'Escape' || !isEdited) return;
+    event.preventDefault();
+    result.prepend(unsaved);
+  });
   form?.addEventListener('keydown', (event) => {
     const isInField = event.target instanceof HTMLInputElement;
     if (event.key === 'Enter' && (event.ctrlKey || event.metaKey || isInField)) show(false);
@@ -121,6 +141,19 @@ export function previewRevert(key, isPrefix, to) {
     skipReason: () =>
       (leased.checked ? 'because the lease of that time has ended' : 'because of a lease, now or at that time'),
     startsNow: to !== '',
+  });
+}
+
+/** @param {Bytes} key @param {boolean} isPrefix @param {number} revision */
+export function previewUndo(key, isPrefix, revision) {
+  const skips = el('input', {type: 'checkbox', id: 'skip-conflicts'});
+  openPreview({
+    title: `Undo revision ${revision} in ${printable(key) || 'all keys'}`,
+    verb: 'Undo',
+    form: isPrefix ? el('label.row.muted', skips, 'Leave keys that have changed again, and undo the rest') : undefined,
+    ask: () => call('preview-undo', {key: btoa(key), is_prefix: isPrefix, revision, skips_conflicts: skips.checked}),
+    skipReason: () => 'because of a lease, now or at that time',
+    startsNow: true,
   });
 }
 

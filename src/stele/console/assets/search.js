@@ -5,11 +5,11 @@ import {printable} from './bytes.js';
 import {el, redraw} from './dom.js';
 import {counted, number} from './format.js';
 import {moveInList} from './keyboard.js';
+import {refreshNow} from './live.js';
 import {linkTo} from './routes.js';
-import {errorNotice, pill} from './widgets.js';
+import {pill} from './widgets.js';
 
 /** @typedef {import('./bytes.js').Bytes} Bytes */
-/** @typedef {import('./api.js').Failure} Failure */
 
 export class Search {
   #list = el('div', {onkeydown: moveInList});
@@ -40,17 +40,17 @@ export class Search {
       this.#exact = (await call('lookup', this.#request)).keys;
       this.#drawList();
       Object.assign(last, await call('search', {...this.#request, page: last.page}));
-      if (last === this.#lastPage) this.#draw();
-    } catch (caught) {
-      const error = /** @type {Failure} */ (caught);
-      redraw(this.#foot, error.message, () => errorNotice(error));
+    } catch (error) {
+      redraw(this.#foot, 'failed', () => 'The search has failed.');
+      throw error;
     }
+    if (last === this.#lastPage) this.#draw();
   }
 
   #searchFurther() {
+    if (this.#lastPage.next_page === '') return;
     this.#pages.push({page: this.#lastPage.next_page, keys: [], scanned: 0, next_page: ''});
-    redraw(this.#foot, null, () => 'Searching…');
-    this.refresh();
+    refreshNow();
   }
 
   #drawList() {

@@ -1,5 +1,5 @@
 // The registered services: their states, their instances, and how these have changed.
-import {el, fill, redraw, redrawLinks} from './dom.js';
+import {el, fill, redraw} from './dom.js';
 import {Feed} from './feed.js';
 import {moveInList} from './keyboard.js';
 import {pagedTable} from './paged_table.js';
@@ -69,7 +69,7 @@ function surveyView(choice, timeline) {
     if (!survey) return;
     const down = survey.services.filter((each) => each.is_down).map(({name}) => name);
     const facts = {down, warnings: survey.warnings, isPartial: survey.is_partial};
-    redrawLinks(notices, [facts, choice()], () => drawNotices(facts, choice()));
+    redraw(notices, [facts, choice()], () => drawNotices(facts, choice()));
     const chosen = choose(survey, choice());
     services.show(chosen.services, [choice(), survey.services.length > 0]);
     hosts.show(survey.drained_hosts, null);
@@ -107,7 +107,7 @@ export function showServices({root, params, signal}) {
 
   function showTimeline() {
     const {answer} = timeline;
-    redrawLinks(changes, [answer, choice], () =>
+    redraw(changes, [answer, choice], () =>
       answer && drawTimeline(answer.changes.filter(matcherOf(choice.filter)), answer.has_history, choice));
   }
 

@@ -4,7 +4,7 @@ import {printableLines} from './bytes.js';
 import {diffView} from './diff_view.js';
 import {el, redraw} from './dom.js';
 import {time} from './format.js';
-import {previewRevert} from './preview.js';
+import {previewRevert, previewUndo} from './preview.js';
 import {linkTo} from './routes.js';
 import {card, empty, keyLink, pill, toast, toneOf} from './widgets.js';
 
@@ -61,14 +61,14 @@ export class Timeline {
 
   /** @param {HTMLButtonElement} button */
   async #showOlder(button) {
-    button.disabled = true;
+    button.ariaDisabled = 'true';  // a disabled button would lose the focus
     this.#isExtended = true;
     try {
       const older = await this.#read(this.#history.next_page);
       this.#history = {...older, changes: [...this.#history.changes, ...older.changes]};
       this.#draw(false);
     } catch (error) {
-      button.disabled = false;
+      button.ariaDisabled = null;
       toast(/** @type {Error} */ (error).message);
     }
   }
@@ -76,7 +76,6 @@ export class Timeline {
   /** Starts over, because the archive also has the versions before those that outlived the compaction.
    * @param {HTMLButtonElement} button */
   async #showArchive(button) {
-    button.disabled = true;
     button.textContent = 'Reading the backup archive…';
     this.#usesArchive = true;
     this.#history = {...this.#history, changes: [], next_page: ''};
@@ -99,10 +98,13 @@ export class Timeline {
         'compaction. Stele 0.2.0 and later record times and users, and list deletes.';
     }
     if (changes.some(({diff}) => /^(---|\+\+\+) .*, secrets masked/m.test(diff))) this.onMasked();
-    /** @param {MouseEvent} event */
-    const showOlder = (event) => this.#showOlder(/** @type {HTMLButtonElement} */ (event.target));
-    /** @param {MouseEvent} event */
-    const showArchive = (event) => this.#showArchive(/** @type {HTMLButtonElement} */ (event.target));
+    /** @param {(button: HTMLButtonElement) => unknown} read @returns {(event: MouseEvent) => unknown} */
+    const once = (read) => (event) => {
+      const button = /** @type {HTMLButtonElement} */ (event.target);
+      return button.ariaDisabled || read(button);
+    };
+    const showOlder = once((button) => this.#showOlder(button));
+    const showArchive = once((button) => this.#showArchive(button));
     const offersArchive = Boolean(this.#history.has_archive) && !this.#usesArchive && !nextPage;
     redraw(this.element, [changes, nextPage, end, isBehind, offersArchive], () => card(
       this.#isPrefix ? 'Recent changes' : 'Timeline',
@@ -118,21 +120,20 @@ export class Timeline {
   #item(change) {
     const key = atob(change.key);
     const {type, revision, user} = change;
-    /**
-     * @param {string} label @param {string} title
-     * @param {import('./bytes.js').Bytes} target @param {boolean} isPrefix
-     */
-    const revert = (label, title, target, isPrefix) =>
-      el('button.quiet', {title, onclick: () => previewRevert(target, isPrefix, String(revision - 1))}, label);
+    /** @param {string} label @param {string} title @param {() => void} onclick */
+    const action = (label, title, onclick) =>
+      el('button.quiet', {title, onclick, 'data-focus': `${label} ${revision} ${key}`}, label);
     return el(`article.change.${toneOf(type)}`,
       el('div.row', pill(type), this.#isPrefix && keyLink(key),
         el('span.grow', user && [el('b', user), ' '],
           el('span.muted', change.time_ms > 0 || !this.#history.is_partial ? `${time(change.time_ms)} · ` : '',
             el('a', {href: linkTo('keys', {key, at: String(revision)})}, `revision ${revision}`),
             change.cause in CAUSES && ` · ${CAUSES[change.cause]}`)),
-        change.has_before && revert('Undo…', 'Return this key to how it was before this change', key, false),
+        change.has_before && action('Undo…', 'Undo this revision, and keep the later ones',
+          () => previewUndo(this.#key, this.#isPrefix, revision)),
         change.has_before && this.#isPrefix &&
-          revert('Undo all since…', 'Return the whole folder to how it was before this change', this.#key, true)),
+          action('Undo all since…', 'Return the whole folder to how it was before this change',
+            () => previewRevert(this.#key, true, String(revision - 1)))),
       change.message && el('p.message', printableLines(atob(change.message))),
       !change.has_before && el('p.muted', 'The version before this one is compacted.'),
       change.diff && diffView(change));

@@ -4,6 +4,7 @@ import {printable} from './bytes.js';
 import {el, redraw} from './dom.js';
 import {number} from './format.js';
 import {moveInList} from './keyboard.js';
+import {refreshNow} from './live.js';
 import {linkTo} from './routes.js';
 import {empty, errorNotice, loading} from './widgets.js';
 
@@ -31,6 +32,8 @@ export class Tree {
   /** What each entry had when it was last drawn, by its link. @type {Map<string, string>} */
   #drawn = new Map();
   #selectedLink = '';
+  /** @type {{key: Bytes, isFolder: boolean, isInView: boolean}} */
+  #selected = {key: '', isFolder: true, isInView: true};
 
   /** @param {Bytes} prefix takes effect with the next refresh */
   setRoot(prefix) {
@@ -42,10 +45,11 @@ export class Tree {
   async select(key, isFolder) {
     this.#selectedLink = linkTo('keys', isFolder ? {folder: key} : {key});
     const isClicked = this.#drawn.has(this.#selectedLink);
+    this.#selected = {key, isFolder, isInView: isClicked};
     if (!isClicked) {
       for (const {index} of key.matchAll(/\//g)) this.#open.add(key.slice(0, index + 1));
     }
-    if (this.#folders.has(this.root)) await this.#show(this.root, false);
+    if (this.#folders.has(this.root)) await this.#show(this.root, false).catch(refreshNow);
   }
 
   /** Reads the open folders again. */
@@ -62,12 +66,22 @@ export class Tree {
   /** @param {Bytes} prefix @param {boolean} isFresh */
   async #load(prefix, isFresh) {
     if (isFresh || !this.#folders.has(prefix)) this.#folders.set(prefix, await this.#read(prefix));
-    for (const entry of this.#folders.get(prefix)?.entries ?? []) {
+    for (const entry of this.#entries(prefix)) {
       if (entry.is_folder && this.#open.has(entry.key)) await this.#load(entry.key, isFresh);
     }
   }
 
-  /** @param {Bytes} prefix @returns {Promise<Folder>} */
+  /** @param {Bytes} prefix @returns {Entry[]} those that were read, and the way to the selected one */
+  #entries(prefix) {
+    const {entries = [], nextPage} = this.#folders.get(prefix) ?? {};
+    const {key, isFolder} = this.#selected;
+    const child = key.slice(0, key.indexOf('/', prefix.length) + 1 || undefined);
+    const isAhead = nextPage && key.startsWith(prefix) && child > (entries.at(-1)?.key ?? '');
+    return !isAhead ? entries : [...entries,
+      {key: child, is_folder: isFolder || child !== key, count: -1, has_more_keys: false, mod_revision: 0}];
+  }
+
+  /** @param {Bytes} prefix @returns {Promise<Folder>} with the error if the user may not read it */
   async #read(prefix) {
     /** @type {Entry[]} */
     const entries = [];
@@ -78,8 +92,10 @@ export class Tree {
         entries.push(...answer.entries.map((/** @type {Entry} */ entry) => ({...entry, key: atob(entry.key)})));
         page = answer.next_page;
       }
-    } catch (error) {
-      return {entries, nextPage: '', error: /** @type {Error} */ (error)};
+    } catch (caught) {
+      const error = /** @type {import('./api.js').Failure} */ (caught);
+      if (error.status !== 403) throw error;
+      return {entries, nextPage: '', error};
     }
     return {entries, nextPage: page};
   }
@@ -89,7 +105,7 @@ export class Tree {
     if (isOpen) {
       this.#open.add(prefix);
       this.#draw();
-      this.#show(prefix, true);
+      this.#show(prefix, true).catch(refreshNow);
     } else {
       this.#open.delete(prefix);
       this.#pageCounts.delete(prefix);
@@ -110,22 +126,28 @@ export class Tree {
     const link = focused || this.#selectedLink;
     const current = entries.find((entry) => entry.getAttribute('href') === link) ?? entries[0];
     for (const entry of entries) entry.tabIndex = entry === current ? 0 : -1;
-    if (focused) current?.focus({preventScroll: true});
+    const selected = this.element.querySelector('[aria-selected=true]');
+    if (selected && !this.#selected.isInView) {
+      this.#selected.isInView = true;
+      this.element.scrollTop += selected.getBoundingClientRect().top - this.element.getBoundingClientRect().top -
+        this.element.clientHeight / 2;
+    }
   }
 
   /** @param {Bytes} prefix @param {number} depth @param {Map<string, string>} before @returns {HTMLElement[]} */
   #rows(prefix, depth, before) {
     const folder = this.#folders.get(prefix);
     if (!folder) return depth > 0 ? [loading()] : [];
-    const rows = folder.entries.flatMap((entry) => [
+    const rows = this.#entries(prefix).flatMap((entry) => [
       this.#row(prefix, entry, depth, before),
       ...(entry.is_folder && this.#open.has(entry.key) ? this.#rows(entry.key, depth + 1, before) : [])]);
     if (folder.error) rows.push(errorNotice(folder.error));
     if (folder.nextPage) {
       const more = el('button.entry.quiet', {
+        'data-focus': `more ${prefix}`,
         onclick: () => {
           this.#pageCounts.set(prefix, (this.#pageCounts.get(prefix) ?? 1) + 1);
-          this.#show(prefix, true);
+          this.#show(prefix, true).catch(refreshNow);
         },
       }, 'Show more');
       more.style.marginLeft = `${14 * depth}px`;
@@ -159,7 +181,7 @@ export class Tree {
         else this.#folderRow(parent)?.focus();
       },
     }, el('span.name.mono', printable(key.slice(parent.length)) || '(the folder’s own key)'),
-    isFolder && el('span.count', number(count) + (hasMore ? '+' : '')));
+    isFolder && count >= 0 && el('span.count', number(count) + (hasMore ? '+' : '')));
     row.style.setProperty('--depth', String(depth));
     const state = `${count} ${revision}`;
     row.classList.toggle('changed', before.has(href) && before.get(href) !== state);

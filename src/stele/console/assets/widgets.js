@@ -1,6 +1,6 @@
 // The parts that several pages use.
 import {fromText, printable, visible} from './bytes.js';
-import {el, pagePart} from './dom.js';
+import {el, pagePart, rememberFocus} from './dom.js';
 import {capitalized, time} from './format.js';
 import {linkTo} from './routes.js';
 
@@ -48,7 +48,7 @@ export const notice = (tone, text) =>
 export function errorNotice(error) {
   const text = error.message.replace(/^etcdserver: (?=permission denied)/, '')
     .replace(/^context deadline exceeded: /, '')
-    .replace(/\n {2}(stele [^]*)/, ' `$1`').replace(/\s*\n\s*/g, ' ').replace('denied To', 'denied. To');
+    .replace(/stele role grant-permission .*/g, '`$&`').replace(/(?<=\w)\n/g, '. ').replace(/\s*\n\s*/g, ' ');
   const element = notice(error.status === 501 ? 'plain' : 'bad', text);
   if (error.status === 503) element.append('. ', el('a', {href: linkTo('overview')}, 'See the members'));
   return element;
@@ -76,7 +76,7 @@ export const pageHead = (title, about, controls) =>
 export function table(headings, rows) {
   /** @param {string} tag @param {number} column @param {Child} content */
   const cell = (tag, column, content) =>
-    el(headings[column].startsWith('#') ? `${tag}.number` : tag,
+    el(headings[column].startsWith('#') ? `${tag}.number` : tag, {'data-label': headings[column]},
       typeof content === 'string' ? visible(content) : content);
   return el('div.scroll', el('table',
     el('thead', el('tr', headings.map((heading, i) => cell('th', i, heading.replace('#', ''))))),
@@ -106,8 +106,9 @@ export const paramField = (page, name, value, placeholder) => el('input', {
 
 /** Opens a modal dialog. @param {string} title @param {...Child} body @returns {HTMLDialogElement} */
 export function openDialog(title, ...body) {
+  const restoreFocus = rememberFocus(pagePart('main'));
   /** @type {HTMLDialogElement} */
-  const dialog = el('dialog', {'aria-label': title, onclose: () => dialog.remove()},
+  const dialog = el('dialog', {'aria-label': title, onclose() { dialog.remove(); restoreFocus(); }},
     el('div.stack', el('h1', title), body));
   document.body.append(dialog);
   dialog.showModal();
