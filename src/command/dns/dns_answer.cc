@@ -12,14 +12,38 @@ namespace {
 
 // Short, because a name that is missing now often belongs to a job that is starting.
 constexpr int64_t kNegativeTtlSeconds = 1;
-// Bounds the work for one query to a very large service.
-constexpr size_t kMaxAnswers = 1000;
 constexpr size_t kMinRecordBytes = 16;
 
 using ServiceRecords = std::vector<ServiceRecord>;
 
 const uint8_t* BytesOf(const std::string& wire) {
   return reinterpret_cast<const uint8_t*>(wire.data());
+}
+
+Transport TransportOf(const Query& query) {
+  if (query.over_tcp) return Transport::kTcp;
+  return query.is_local ? Transport::kLocalUdp : Transport::kUdp;
+}
+
+bool IsProtocol(const std::string& label) { return label == "_tcp" || label == "_udp"; }
+
+// Weights are relative (RFC 2782), and HAProxy divides them by 256. So they are multiplied by that,
+// or by as much as the largest allows.
+void ScaleWeights(ServiceRecords& records) {
+  if (records.empty()) return;
+  const int64_t largest = std::ranges::max(records, {}, &ServiceRecord::weight).weight;
+  const int64_t factor = std::clamp<int64_t>(UINT16_MAX / std::max<int64_t>(largest, 1), 1, 256);
+  for (ServiceRecord& record : records) record.weight *= factor;
+}
+
+// `_web._tcp.DOMAIN`, the form of RFC 2782 and Consul, stands for `_web._tcp.web.DOMAIN`.
+Strings WithServiceLabel(Strings path, const Strings& domain) {
+  const auto [domain_end, rest] = std::ranges::mismatch(domain, path);
+  if (domain_end == domain.end() && path.end() - rest == 2 && IsProtocol(rest[0]) &&
+      rest[1].starts_with('_')) {
+    path.insert(rest, rest[1].substr(1));
+  }
+  return path;
 }
 
 std::string WithId(std::string wire, uint16_t id) {
@@ -131,11 +155,10 @@ class Lookup {
     if (type_ == AddressType(server)) response.answers.push_back(AddressRecord(owner_, server));
   }
 
-  // `_http._tcp.web` has the SRV records of `web`, and `_tcp.web` exists without records.
+  // `_http._tcp.web` has the SRV records of `web`, and `_tcp.web` and `_tcp` exist without records.
   void FillDerivedName(Strings path, Response& response) const {
-    const auto ends_with_protocol = [&path] {
-      return path.size() > 1 && (path.back() == "_tcp" || path.back() == "_udp");
-    };
+    if (path.size() == 1 && IsProtocol(path[0])) return;
+    const auto ends_with_protocol = [&path] { return path.size() > 1 && IsProtocol(path.back()); };
     const bool has_scheme = !ends_with_protocol() && path.back().starts_with('_');
     if (has_scheme) path.pop_back();
     ServiceRecords records;
@@ -162,6 +185,7 @@ class Lookup {
 
   void AddServices(ServiceRecords records, Response& response) const {
     std::erase_if(records, [](const ServiceRecord& record) { return record.port == 0; });
+    ScaleWeights(records);
     const auto number = [](int64_t value) {
       return ldns_native2rdf_int16(LDNS_RDF_TYPE_INT16, static_cast<uint16_t>(value));
     };
@@ -252,11 +276,11 @@ std::string QueryForAlias(const ldns_pkt& query, const Response& response) {
   return WireOf(*packet);
 }
 
-// Tells the upstream the size that the client will get, so that it chooses what to leave out.
+// Tells the upstream a size that crosses any network, so that it chooses what to leave out.
 std::string WithReplyLimit(const std::string& wire) {
   const Packet packet = ParsePacket(wire);
   if (packet == nullptr) return wire;
-  const size_t limit = ReplyLimit(*packet, /*over_tcp=*/false);
+  const size_t limit = ReplyLimit(*packet, Transport::kUdp);
   if (ldns_pkt_edns_udp_size(packet.get()) <= limit) return wire;
   ldns_pkt_set_edns_udp_size(packet.get(), static_cast<uint16_t>(limit));
   return WireOf(*packet);
@@ -282,11 +306,10 @@ std::string Resolve(const Catalog& catalog, const PrivateNames* directory, const
       type == LDNS_RR_TYPE_IXFR) {
     return fail(LDNS_RCODE_REFUSED);
   }
-  // Over UDP, one more than can fit, so that the reply is marked as truncated.
-  const size_t max_answers =
-      std::min(kMaxAnswers, ReplyLimit(packet, query.over_tcp) / kMinRecordBytes + 1);
+  // One more than can fit, so that the reply is marked as truncated.
+  const size_t max_answers = ReplyLimit(packet, TransportOf(query)) / kMinRecordBytes + 1;
   const Lookup lookup(catalog, *question, max_answers, query);
-  const Strings whole_path = PathOfOwner(*question);
+  const Strings whole_path = WithServiceLabel(PathOfOwner(*question), PathOfName(catalog.domain()));
   using enum PrivateNames::Client;
   const auto client = directory == nullptr ? kOutside : directory->ClientAt(query.client_address);
   if (client == kIsolated || client == kOpen) {
@@ -323,14 +346,14 @@ Response FlagsOf(const ldns_pkt& reply) {
 // An upstream may ignore the size that it was told.
 std::string Fitted(const Query& query, const std::string& reply) {
   const Packet asked = ParsePacket(query.wire);
-  if (reply.size() <= ReplyLimit(*asked, query.over_tcp)) {
+  if (reply.size() <= ReplyLimit(*asked, TransportOf(query))) {
     return WithId(reply, ldns_pkt_id(asked.get()));
   }
   const Packet whole = ParsePacket(reply);
   Response response = FlagsOf(*whole);
   CopyRecords(ldns_pkt_answer(whole.get()), response.answers);
   CopyRecords(ldns_pkt_authority(whole.get()), response.authority);
-  return EncodeReply(*asked, response, query.over_tcp);
+  return EncodeReply(*asked, response, TransportOf(query));
 }
 
 }  // namespace
@@ -354,7 +377,7 @@ Decision Answer(const Catalog& catalog, const Query& query) {
   std::string forward = Resolve(catalog, directory.get(), query, *packet, response);
   if (!forward.empty() && !query.over_tcp) forward = WithReplyLimit(forward);
   if (!forward.empty()) forward = WithId(forward, static_cast<uint16_t>(query.random >> 48));
-  return {EncodeReply(*packet, response, query.over_tcp), forward};
+  return {EncodeReply(*packet, response, TransportOf(query)), forward};
 }
 
 UpstreamReply JudgeUpstreamReply(const std::string& forwarded, const std::string& reply) {
@@ -382,7 +405,7 @@ std::string WithoutRecords(const Query& query, const std::string& reply) {
   if (asked == nullptr || whole == nullptr) return "";
   Response response = FlagsOf(*whole);
   response.truncated = true;
-  return EncodeReply(*asked, response, query.over_tcp);
+  return EncodeReply(*asked, response, TransportOf(query));
 }
 
 std::string Relay(const Query& query, const Decision& decision, const std::string& upstream_reply) {
@@ -398,7 +421,7 @@ std::string Relay(const Query& query, const Decision& decision, const std::strin
   if (ldns_pkt_ancount(target.get()) == 0) {
     CopyRecords(ldns_pkt_authority(target.get()), response.authority);
   }
-  return EncodeReply(*ParsePacket(query.wire), response, query.over_tcp);
+  return EncodeReply(*ParsePacket(query.wire), response, TransportOf(query));
 }
 
 }  // namespace stele::dns

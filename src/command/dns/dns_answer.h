@@ -20,6 +20,7 @@ struct Query {
   std::string client_address = {};
   Catalog::Clock::time_point now = Catalog::Clock::now();
   bool forwards_other_names = true;  // as in DnsOptions
+  bool is_local = false;  // the client is on this host, or on a network that the server trusts
 };
 
 struct Decision {

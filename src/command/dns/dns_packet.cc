@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <set>
 
 #include "absl/strings/ascii.h"
 
@@ -48,9 +49,29 @@ std::string EncodePart(const ldns_pkt& query, const Response& response, size_t a
   return WireOf(*reply);
 }
 
+// RFC 6891 and RFC 8945 allow one of each. ldns keeps only the last, and never frees the others.
+bool RepeatsPseudoRecord(const std::string& wire) {
+  const auto* const bytes = reinterpret_cast<const uint8_t*>(wire.data());
+  if (wire.size() < LDNS_HEADER_SIZE || LDNS_ARCOUNT(bytes) < 2) return false;
+  const size_t questions = LDNS_QDCOUNT(bytes);
+  const size_t count = questions + LDNS_ANCOUNT(bytes) + LDNS_NSCOUNT(bytes) + LDNS_ARCOUNT(bytes);
+  std::set<ldns_rr_type> seen;
+  size_t position = LDNS_HEADER_SIZE;
+  for (size_t i = 0; i < count; ++i) {
+    ldns_rr* parsed = nullptr;
+    const ldns_pkt_section section = i < questions ? LDNS_SECTION_QUESTION : LDNS_SECTION_ANSWER;
+    if (ldns_wire2rr(&parsed, bytes, wire.size(), &position, section) != LDNS_STATUS_OK) break;
+    const ldns_rr_type type = ldns_rr_get_type(Record(parsed).get());
+    const bool is_pseudo = type == LDNS_RR_TYPE_OPT || type == LDNS_RR_TYPE_TSIG;
+    if (i >= questions && is_pseudo && !seen.insert(type).second) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 Packet ParsePacket(const std::string& wire) {
+  if (RepeatsPseudoRecord(wire)) return nullptr;
   ldns_pkt* packet = nullptr;
   const ldns_status status =
       ldns_wire2pkt(&packet, reinterpret_cast<const uint8_t*>(wire.data()), wire.size());
@@ -94,14 +115,16 @@ Record MakeRecord(const ldns_rdf& owner, ldns_rr_type type, int64_t ttl,
   return record;
 }
 
-size_t ReplyLimit(const ldns_pkt& query, bool over_tcp) {
+size_t ReplyLimit(const ldns_pkt& query, Transport transport) {
   constexpr uint16_t kPlainUdpReply = 512;
-  if (over_tcp) return UINT16_MAX;
-  return std::clamp(ldns_pkt_edns_udp_size(&query), kPlainUdpReply, kMaxUdpReply);
+  constexpr uint16_t kLargestDatagram = 65507;
+  if (transport == Transport::kTcp) return UINT16_MAX;
+  return std::clamp(ldns_pkt_edns_udp_size(&query), kPlainUdpReply,
+                    transport == Transport::kLocalUdp ? kLargestDatagram : kMaxUdpReply);
 }
 
-std::string EncodeReply(const ldns_pkt& query, const Response& response, bool over_tcp) {
-  const size_t limit = ReplyLimit(query, over_tcp);
+std::string EncodeReply(const ldns_pkt& query, const Response& response, Transport transport) {
+  const size_t limit = ReplyLimit(query, transport);
   size_t too_many = response.answers.size();
   for (const bool with_additional : {true, false}) {
     std::string wire = EncodePart(query, response, too_many, with_additional, response.truncated);
@@ -114,7 +137,7 @@ std::string EncodeReply(const ldns_pkt& query, const Response& response, bool ov
     const bool fits = EncodePart(query, response, count, false, true).size() <= limit;
     (fits ? fitting : too_many) = count;
   }
-  return EncodePart(query, response, fitting, false, !over_tcp);
+  return EncodePart(query, response, fitting, false, true);
 }
 
 }  // namespace stele::dns

@@ -24,7 +24,7 @@ using Packet = std::unique_ptr<ldns_pkt, LdnsDeleter>;
 using Record = std::unique_ptr<ldns_rr, LdnsDeleter>;
 using Field = std::unique_ptr<ldns_rdf, LdnsDeleter>;
 
-// Null if `wire` is malformed.
+// Null if `wire` is malformed, which includes a second OPT or TSIG record.
 Packet ParsePacket(const std::string& wire);
 std::string WireOf(const ldns_pkt& packet);
 
@@ -52,10 +52,15 @@ struct Response {
   std::vector<Record> additional = {};
 };
 
-// The size that a reply to `query` may have.
-size_t ReplyLimit(const ldns_pkt& query, bool over_tcp);
+// A datagram for a local client may be as large as the client accepts, because no router drops its
+// fragments.
+enum class Transport : uint8_t { kUdp, kLocalUdp, kTcp };
 
-// To fit, it leaves out the additional records first, and then answers.
-std::string EncodeReply(const ldns_pkt& query, const Response& response, bool over_tcp);
+// The size that a reply to `query` may have.
+size_t ReplyLimit(const ldns_pkt& query, Transport transport);
+
+// To fit, it leaves out the additional records first. If answers must go too, it marks the reply as
+// truncated.
+std::string EncodeReply(const ldns_pkt& query, const Response& response, Transport transport);
 
 }  // namespace stele::dns

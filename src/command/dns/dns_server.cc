@@ -177,12 +177,17 @@ class PollingServer final : public DnsServer {
         .may_forward = is_local && (forwarder_.has_upstreams() || !own_upstreams.empty()),
         .server_address = options_.advertised_address,
         .client_address = address,
-        .forwards_other_names = options_.forwards_other_names};
+        .forwards_other_names = options_.forwards_other_names,
+        .is_local = is_local};
     if (getrandom(&query.random, sizeof(query.random), 0) < 0) return reply("");
     const Decision decision = Answer(catalog_, query);
     // Only a datagram can have a forged source, and only a longer reply amplifies it.
     if (!is_local && !over_tcp && decision.reply.size() > query.wire.size() &&
         !budget_.Spend(IpOf(*client.address()), decision.reply.size(), Clock::now())) {
+      if (options_.on_limited && Clock::now() >= report_limit_after_) {
+        report_limit_after_ = Clock::now() + std::chrono::minutes(1);
+        options_.on_limited(address);
+      }
       return reply(WithoutRecords(query, decision.reply));
     }
     if (decision.forward.empty()) return reply(decision.reply);
@@ -218,6 +223,7 @@ class PollingServer final : public DnsServer {
   }
 
   bool IsLocal(const SocketAddress& client) {
+    if (IsAttached(options_.trusted_networks, client)) return true;
     // An unknown client prompts an earlier look, because the engine creates its bridge only when
     // the first container starts.
     const std::chrono::milliseconds max_age(IsAttached(interfaces_, client) ? 5000 : 100);
@@ -240,6 +246,7 @@ class PollingServer final : public DnsServer {
   Strings listed_upstreams_;  // in the resolv.conf
   Clock::time_point read_resolv_conf_after_;
   ReplyBudget budget_;
+  Clock::time_point report_limit_after_;
   std::atomic<bool> is_finishing_ = false;
   bool is_listening_ = true;
   std::thread thread_;  // last, because it uses the other members

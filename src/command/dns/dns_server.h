@@ -1,12 +1,15 @@
 // Serves a catalog over UDP and TCP, and forwards other names for local clients. One thread.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "src/command/discovery/catalog.h"
 #include "src/command/dns/dns_socket.h"
+#include "src/command/dns/local_networks.h"
 
 namespace stele {
 
@@ -23,6 +26,10 @@ struct DnsOptions {
   // Otherwise the upstreams are asked only for the targets of aliases. A resolver that sends all
   // names here could get them back.
   bool forwards_other_names = true;
+  // Their clients count as local, like those of the networks that the host is attached to.
+  std::vector<dns::Interface> trusted_networks = {};
+  // Gets the address of a client that is over its ReplyBudget, at most once a minute.
+  std::function<void(const std::string&)> on_limited = nullptr;
 };
 
 class DnsServer {

@@ -3,6 +3,8 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
+#include <string>
 #include <vector>
 
 #include "src/base/socket_address.h"
@@ -24,6 +26,9 @@ Ip IpOf(const sockaddr& address);
 bool IsMapped(const Ip& ip);
 
 std::vector<Interface> ReadInterfaces();
+
+// `10.0.0.0/8` or `fd00::/8`, as an interface on that network. None for any other form.
+std::optional<Interface> ParseNetwork(const std::string& text);
 
 // True for loopback too.
 bool IsAttached(const std::vector<Interface>& interfaces, const SocketAddress& client);

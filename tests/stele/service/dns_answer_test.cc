@@ -2,8 +2,11 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <malloc.h>
 
+#include <array>
 #include <random>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "tests/stele/service/dns_messages.h"
@@ -80,25 +83,27 @@ TEST_F(DnsAnswerTest, TheTargetOfAnSrvAnswerResolvesUntilThatAnswerExpires) {
 }
 
 TEST_F(DnsAnswerTest, GivesServicesWithTheirAddresses) {
-  for (const std::string name : {"web.fleet.internal.", "_http._tcp.web.fleet.internal."}) {
+  for (const std::string name :
+       {"web.fleet.internal.", "_http._tcp.web.fleet.internal.", "_web._tcp.fleet.internal."}) {
     EXPECT_THAT(Ask(name, LDNS_RR_TYPE_SRV),
-                ElementsAre("NOERROR", name + " 2 IN SRV 10 100 80 a.web.fleet.internal.",
-                            name + " 2 IN SRV 10 100 81 b.web.fleet.internal.",
-                            name + " 2 IN SRV 1 5 82 d.web.fleet.internal.",
+                ElementsAre("NOERROR", name + " 2 IN SRV 10 25600 80 a.web.fleet.internal.",
+                            name + " 2 IN SRV 10 25600 81 b.web.fleet.internal.",
+                            name + " 2 IN SRV 1 1280 82 d.web.fleet.internal.",
                             "a.web.fleet.internal. 2 IN A 10.0.0.1",
                             "b.web.fleet.internal. 2 IN A 10.0.0.1",
                             "d.web.fleet.internal. 2 IN AAAA fd00::1"));
   }
   EXPECT_THAT(Ask("db.fleet.internal", LDNS_RR_TYPE_SRV),
-              ElementsAre("NOERROR", "db.fleet.internal. 2 IN SRV 10 100 5432 db.example."));
+              ElementsAre("NOERROR", "db.fleet.internal. 2 IN SRV 10 25600 5432 db.example."));
 }
 
 TEST_F(DnsAnswerTest, TellsAMissingTypeFromAMissingName) {
-  for (const std::string name : {"", "a.web.", "_tcp.web.", "_http._tcp.web.", "loop."}) {
+  for (const std::string name : {"", "a.web.", "_tcp.", "_tcp.web.", "_http._tcp.web.", "loop."}) {
     EXPECT_THAT(Ask(name + "fleet.internal", LDNS_RR_TYPE_AAAA), ElementsAre("NOERROR", kSoa))
         << name;
   }
-  for (const std::string name : {"we", "x.web", "_http._tcp.none", "_tcp", "_x", "a\\.web"}) {
+  for (const std::string name :
+       {"we", "x.web", "_http._tcp.none", "_none._tcp", "_._tcp", "_x", "a\\.web"}) {
     EXPECT_THAT(Ask(name + ".fleet.internal"), ElementsAre("NXDOMAIN", kSoa)) << name;
   }
 }
@@ -134,7 +139,7 @@ TEST_F(DnsAnswerTest, DoesNotShareTheSpecialCasesOfCoreDns) {
   EXPECT_THAT(Ask("db.fleet.internal"), ElementsAre("NOERROR", "db.fleet.internal. 2 IN A 10.0.0.2",
                                                     "db.fleet.internal. 2 IN A 10.0.0.3"));
   EXPECT_EQ(Ask("db.fleet.internal", LDNS_RR_TYPE_SRV).at(1),
-            "db.fleet.internal. 2 IN SRV 10 100 5 a.db.fleet.internal.");
+            "db.fleet.internal. 2 IN SRV 10 25600 5 a.db.fleet.internal.");
 }
 
 TEST_F(DnsAnswerTest, AForwardedReplyIsHeldToTheSameSize) {
@@ -149,7 +154,8 @@ TEST_F(DnsAnswerTest, AForwardedReplyIsHeldToTheSameSize) {
       large.answers.push_back(MakeRecord(*NameField("a.example"), LDNS_RR_TYPE_A, 60,
                                          {ldns_rdf_new_frm_str(LDNS_RDF_TYPE_A, address.c_str())}));
     }
-    const std::string reply = Relay(query, decision, EncodeReply(*forwarded, large, true));
+    const std::string reply =
+        Relay(query, decision, EncodeReply(*forwarded, large, Transport::kTcp));
     EXPECT_LE(reply.size(), limit);
     EXPECT_TRUE(ldns_pkt_tc(ParsePacket(reply).get()));
     EXPECT_EQ(Describe(reply).at(1), "a.example. 60 IN A 192.0.2.0");
@@ -208,10 +214,74 @@ TEST_F(DnsAnswerTest, FitsTheSizeThatTheClientAccepts) {
   EXPECT_FALSE(ldns_pkt_tc(services.get()));
   EXPECT_EQ(ldns_pkt_ancount(services.get()), 10);
 
-  Register(3000);
-  const Packet stream = AskBig(LDNS_RR_TYPE_SRV, 0, true, 65535);
-  EXPECT_FALSE(ldns_pkt_tc(stream.get()));
-  EXPECT_EQ(ldns_pkt_ancount(stream.get()), 1000);
+  for (const int count : {1200, 3000}) {
+    Register(count);
+    const Packet stream = AskBig(LDNS_RR_TYPE_SRV, 0, true, 65535);
+    EXPECT_EQ(ldns_pkt_tc(stream.get()), count == 3000);
+    EXPECT_GE(ldns_pkt_ancount(stream.get()), 1200);
+  }
+}
+
+TEST_F(DnsAnswerTest, ALocalClientGetsTheSizeThatItOffers) {
+  Register(100);
+  for (const bool is_local : {false, true}) {
+    const Query query = {.wire = QueryFor("big.fleet.internal", LDNS_RR_TYPE_SRV, 8192),
+                         .is_local = is_local};
+    const Packet reply = ParsePacket(Answer(catalog_, query).reply);
+    EXPECT_EQ(ldns_pkt_ancount(reply.get()) == 100, is_local);
+    EXPECT_EQ(ldns_pkt_tc(reply.get()), !is_local);
+  }
+}
+
+TEST_F(DnsAnswerTest, LargeWeightsKeepTheirRatio) {
+  catalog_.Apply(SnapshotOf({{"db/a", R"({"host":"a.example","port":1,"weight":1000})"},
+                             {"db/b", R"({"host":"b.example","port":1,"weight":10})"}}));
+  EXPECT_THAT(Ask("db.fleet.internal", LDNS_RR_TYPE_SRV),
+              ElementsAre("NOERROR", "db.fleet.internal. 2 IN SRV 10 65000 1 a.example.",
+                          "db.fleet.internal. 2 IN SRV 10 650 1 b.example."));
+}
+
+// A query with an additional record of each of these types. Each has `data`.
+std::string WithAdditional(const std::vector<ldns_rr_type>& types, const std::string& data) {
+  std::string wire = QueryFor("web.fleet.internal");
+  ldns_write_uint16(&wire[LDNS_ARCOUNT_OFF], static_cast<uint16_t>(types.size()));
+  for (const ldns_rr_type type : types) {
+    std::string head(11, '\0');  // the root, the type, the class, the TTL and the length
+    ldns_write_uint16(&head[1], static_cast<uint16_t>(type));
+    ldns_write_uint16(&head[9], static_cast<uint16_t>(data.size()));
+    wire += head + data;
+  }
+  return wire;
+}
+
+TEST_F(DnsAnswerTest, ASecondOptionOrSignatureIsMalformed) {
+  const auto code = [this](const std::vector<ldns_rr_type>& types) {
+    return Describe(Answer(catalog_, {WithAdditional(types, "")}).reply).at(0);
+  };
+  EXPECT_EQ(code({LDNS_RR_TYPE_OPT, LDNS_RR_TYPE_TSIG}), "NOERROR");
+  EXPECT_EQ(code({LDNS_RR_TYPE_TSIG, LDNS_RR_TYPE_TSIG}), "FORMERR");
+  EXPECT_EQ(code({LDNS_RR_TYPE_OPT, LDNS_RR_TYPE_TXT, LDNS_RR_TYPE_OPT}), "FORMERR");
+}
+
+TEST_F(DnsAnswerTest, NoQueryLeavesMemoryBehind) {
+  std::mt19937_64 random(1);
+  const auto ask = [&](int count) {
+    for (int run = 0; run < count; ++run) {
+      std::vector<ldns_rr_type> types(random() % 4);
+      for (ldns_rr_type& type : types) {
+        type = std::array{LDNS_RR_TYPE_OPT, LDNS_RR_TYPE_TSIG,
+                          static_cast<ldns_rr_type>(random() % 260)}[random() % 3];
+      }
+      std::string data(random() % 24, '\0');
+      for (char& byte : data) byte = static_cast<char>(random() % 3);
+      std::string wire = WithAdditional(types, data);
+      if (run % 2 == 0) wire[random() % wire.size()] = static_cast<char>(random());
+      Answer(catalog_, {.wire = wire, .may_forward = true});
+    }
+    return mallinfo2().uordblks;
+  };
+  const size_t before = ask(5000);
+  EXPECT_LT(ask(50'000), before + 16'384);
 }
 
 TEST_F(DnsAnswerTest, RejectsWhatIsNoOrdinaryQuery) {

@@ -40,7 +40,7 @@ inline std::string UpstreamReplyTo(const std::string& wire,
     response.answers.push_back(MakeRecord(*ldns_rr_owner(QuestionOf(*query)), LDNS_RR_TYPE_A, 60,
                                           {ldns_rdf_new_frm_str(LDNS_RDF_TYPE_A, "192.0.2.1")}));
   }
-  return EncodeReply(*query, response, false);
+  return EncodeReply(*query, response, Transport::kUdp);
 }
 
 // The response code, then the records of all sections as in a zone file.

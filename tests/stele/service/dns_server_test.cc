@@ -6,6 +6,7 @@
 #include <poll.h>
 #include <sched.h>
 
+#include <atomic>
 #include <cstdlib>
 #include <ctime>
 #include <fstream>
@@ -228,6 +229,16 @@ TEST_F(DnsServerTest, ADistantClientThatAsksALotIsSentToTcp) {
     EXPECT_LT(answers, 250);
     EXPECT_EQ(AnswersTo("198.51.100.7", server_->address(), true), 300);
     EXPECT_EQ(AnswersTo("127.0.0.1", server_->address(), false), 300);
+
+    std::atomic<int> reports = 0;
+    server_ = DnsServer::Start(catalog_, {.listen = "127.0.0.1:0",
+                                          .trusted_networks = {*ParseNetwork("198.51.100.0/25")},
+                                          .on_limited = [&](const std::string&) { ++reports; }})
+                  .value();
+    EXPECT_EQ(AnswersTo("198.51.100.7", server_->address(), false), 300);
+    EXPECT_LT(AnswersTo("198.51.100.128", server_->address(), false), 250);
+    server_.reset();
+    EXPECT_EQ(reports, 1);
   }).join();
 }
 
@@ -296,6 +307,14 @@ TEST(DnsNetworksTest, KnowsNeighborsAndItsOwnAddresses) {
   EXPECT_FALSE(ArrivesAt(interfaces, At("127.0.0.53"), At("192.0.2.1:53")));
   EXPECT_FALSE(ArrivesAt(interfaces, At("192.0.2.2"), At("0.0.0.0:53")));
   EXPECT_FALSE(ArrivesAt(interfaces, At("192.0.2.1:54"), At("0.0.0.0:53")));
+}
+
+TEST(DnsNetworksTest, ParsesNetworks) {
+  EXPECT_TRUE(IsAttached({*ParseNetwork("fd00::/8")}, At("fd12::1")));
+  EXPECT_FALSE(IsAttached({*ParseNetwork("0.0.0.0/0")}, At("fd12::1")));
+  for (const char* text : {"10.0.0.0", "10.0.0.0/33", "10.0.0.0/-1", "::/129", "name/8", ""}) {
+    EXPECT_FALSE(ParseNetwork(text).has_value()) << text;
+  }
 }
 
 TEST(DnsNetworksTest, ReadsResolvConf) {
