@@ -157,9 +157,10 @@ class FieldsPrinter : public Printer {
       }
       lines.Number("Leader", status.leader())
           .Bool("IsLearner", status.islearner())
-          .Number("RaftIndex", status.raftindex())
-          .Number("RaftTerm", status.raftterm())
-          .Number("RaftAppliedIndex", status.raftappliedindex())
+          .Number("RaftIndex", status.raftindex());
+      // The header has it already.
+      if (!is_newer_) lines.Number("RaftTerm", status.raftterm());
+      lines.Number("RaftAppliedIndex", status.raftappliedindex())
           .Plain("Errors", absl::StrCat("[", absl::StrJoin(status.errors(), " "), "]"))
           .Quoted("Endpoint", endpoint);
       if (is_newer_) {

@@ -1,6 +1,7 @@
 #include "src/command/session.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <cstdio>
 #include <cstdlib>
 #include <utility>
@@ -9,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "src/base/api_version.h"
 #include "src/base/dns_srv.h"
 #include "src/client/member_follower.h"
 #include "src/client/retry.h"
@@ -42,6 +44,10 @@ std::optional<OutputRelease> ChosenOutputRelease() {
   // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing sets the environment
   const char* const value = std::getenv("STELE_ETCDCTL_OUTPUT");
   const std::string name = value == nullptr ? "" : value;
+  static_assert(std::string_view(server::kApiMinorVersion) == "3.7");
+  if (name.empty() && server::BehaviorOf(program_invocation_name).reports_etcd_version) {
+    return OutputRelease::k37;
+  }
   if (name.empty() || name == "3.4" || name == "3.5") return OutputRelease::k34;
   if (name == "3.6") return OutputRelease::k36;
   return name == "3.7" ? std::optional(OutputRelease::k37) : std::nullopt;

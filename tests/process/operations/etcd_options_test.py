@@ -99,6 +99,10 @@ class OutputTest(CommandCase):
             self.put(key, "")
         self.stele("del", "b")
         self.assertEqual(len(self.stele("endpoint", "status").split(", ")), 10)
+        (self.root / "etcdctl").symlink_to(self.binary.parent.resolve() / "stele")
+        fields = subprocess.check_output([self.root / "etcdctl", "endpoint", "status", "-wfields"],
+                                         env=self.environment, text=True, timeout=60)
+        self.assertEqual((fields.count('"DBSizeInUse"'), fields.count('"RaftTerm"')), (1, 1))
         self.environment["STELE_ETCDCTL_OUTPUT"] = "3.6"
         status = self.stele("endpoint", "status").split(", ")
         self.assertEqual((len(status), status[7], status[8]), (16, "2.1 GB", "true"))
