@@ -48,7 +48,7 @@ ALLOWED = {
     "stele/offline/": f"stele/offline/|storage/|{COMMANDS}",
     "stele/backup/": f"stele/|storage/(?!member/)|{COMMANDS}",
     "stele/fleet/": f"stele/|fleet/|command/|base/http/|{COMMANDS}",
-    "stele/": f"stele/|command/|base/http/|{COMMANDS}",
+    "stele/": f"stele/|command/|base/http/|raft/check.h|{COMMANDS}",
 }
 
 

@@ -57,7 +57,7 @@ class Stele(System):
                                 stdout=subprocess.PIPE).stdout
         assert lines
         return Instance(program, Watcher(line.startswith(b"+") for line in lines), wrapper.pid,
-                        self._command("drain", program.service, program.address))
+                        self._command("drain", program.service, program.address, "--allow-outage"))
 
     def load_command(self, role: str, group: int) -> Command:
         return [self._load, role, self._endpoints(group)]

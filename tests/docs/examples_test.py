@@ -117,7 +117,7 @@ class SecureExamplesTest(SecureTest):
         eventually(is_listed)
         self.stele("lease", "revoke", self.stele("lease", "list").split()[-1])
         eventually(is_listed)
-        self.stele("service", "drain", "web", "a")
+        self.stele("service", "drain", "web", "a", "--allow-outage")
         eventually(lambda: re.search(r'"drained": ?true', self.stele("get", "--prefix", "/stele/")))
         self.assertFalse(is_listed())
         self.stele("service", "undrain", "web", "a")

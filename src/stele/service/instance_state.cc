@@ -24,7 +24,6 @@ void Fields(Visitor& field, Drain& drain) {
   field("of_host", drain.of_host);
   field("record", drain.record);
   field("restores", drain.restores);
-  field("siblings", drain.siblings);
 }
 
 namespace {
@@ -150,21 +149,15 @@ void JudgeDrain(const Drain& drain, const std::string& user, bool is_healthy,
   status.drain_scope = drain.of_host;
   if (!drain.note.empty()) absl::StrAppend(&reason, ": ", drain.note);
   if (!is_healthy) absl::StrAppend(&reason, "; ", status.reason);
-  status.without_drain = is_healthy ? State::kReady : status.state;
   status.state = State::kDrained;
   status.reason = reason;
   status.since = drain.since ? drain.since : status.since;
 }
 
-InstanceStatus::Owner OwnerOf(const InstanceKeys& keys, const Facts& facts) {
-  using enum InstanceStatus::Owner;
+bool FollowsDrains(const InstanceKeys& keys, const Facts& facts) {
   const std::optional<Report>& report = facts.report ? facts.report : facts.last_report;
   const std::int64_t lease = keys.record ? keys.record->lease : 0;
-  if (report && report->follows_drains && (lease == 0 || lease == keys.report->lease)) {
-    return kFollowsDrains;
-  }
-  const bool is_static = keys.record ? lease == 0 : facts.drain && facts.drain->restores;
-  return is_static && !facts.report ? kNobody : kOther;
+  return report && report->follows_drains && (lease == 0 || lease == keys.report->lease);
 }
 
 }  // namespace
@@ -230,7 +223,7 @@ std::optional<InstanceStatus> JudgeInstance(const ServiceKeys& keys, const std::
   if (!facts.address) return std::nullopt;
   const Report report = facts.report.value_or(facts.last_report.value_or(Report()));
   InstanceStatus status = {record_key, *facts.address};
-  status.owner = OwnerOf(own, facts);
+  status.follows_drains = FollowsDrains(own, facts);
   status.machine = absl::AsciiStrToLower(
       report.machine.empty() && facts.drain ? facts.drain->machine : report.machine);
   if (facts.record) {
@@ -242,13 +235,12 @@ std::optional<InstanceStatus> JudgeInstance(const ServiceKeys& keys, const std::
            own.record->lease == 0 ? "it has a record without a lease" : "it is registered");
     if (facts.drain) status.reason = "it was drained, but its record has been written again";
   } else {
-    const bool is_static = status.owner == InstanceStatus::Owner::kNobody;
     if (facts.report) {
       JudgeReport(report, status);
       if (report.health == "healthy") status.since = std::max(status.since, own.drain_stamp.time);
-    } else if (own.end && !is_static) {
+    } else if (own.end) {
       JudgeEnd(*own.end, facts.last_report, status);
-    } else if (!is_static) {
+    } else {
       status.state = State::kExpired;
       status.reason = "its program does not run";
       status.is_running = status.is_expected = false;
@@ -258,7 +250,7 @@ std::optional<InstanceStatus> JudgeInstance(const ServiceKeys& keys, const std::
       absl::StrAppend(&status.reason, "; if it is retired, run: stele del ",
                       pki::ShellWord(own.expected->key));
     }
-    const bool is_healthy = is_static || (facts.report && report.health == "healthy");
+    const bool is_healthy = facts.report && report.health == "healthy";
     const auto host = std::ranges::find_if(
         keys.host_drains, [&status](const auto& each) { return status.IsOnHost(each.first); });
     if (facts.drain) {

@@ -46,8 +46,8 @@ struct Drain {
   std::string machine = {};  // that the instance ran on
   std::string of_host = {};  // HOST or HOST/SERVICE, if the command has named a host
   std::string record = {};   // the instance's record
-  bool restores = false;     // no program has a copy of the record, so undrain writes it
-  Strings siblings = {};     // the keys of the service's instances that ran on the host
+  bool restores =
+      false;  // release 0.7.0 has drained a record without a lease; this is its only copy
 };
 
 std::string EncodeDrain(const Drain& drain);
@@ -80,25 +80,20 @@ struct ServiceKeys {
 };
 
 struct InstanceStatus {
-  enum class Owner : std::uint8_t {
-    kFollowsDrains,  // `stele service register`, the library, or a program that does as they do
-    kNobody,         // the record has no lease
-    kOther,
-  };
-
   std::string key;       // of the record
   ServiceRecord record;  // what it is while the instance is ready
   State state = State::kStarting;
   std::string reason = {};  // printable
   std::optional<absl::Time> since = {};
-  std::string machine = {};             // in lower case; empty if it is unknown
-  std::string drain_scope = {};         // the `of_host` of the drain that keeps it out
-  State without_drain = State::kReady;  // if it is drained
-  Owner owner = Owner::kOther;
+  std::string machine = {};      // in lower case; empty if it is unknown
+  std::string drain_scope = {};  // the `of_host` of the drain that keeps it out
+  // Its program keeps it out of rotation while it is drained, as `stele service register` does.
+  bool follows_drains = false;
   bool is_running = true;
   // False if somebody has ended it on purpose, so that its service does not miss it.
   bool is_expected = true;
 
+  // Programs also follow the drain of their address, which release 0.7.0 wrote.
   bool IsOnHost(const std::string& host) const;
 };
 

@@ -16,11 +16,17 @@ class ServicesCase(BrowserCase):
     def add(self, path, host, prefix=RECORDS, **fields):
         self.put(prefix + path, json.dumps({"host": host, "port": 80, **fields}))
 
-    def register(self, service, address, *flags, complaint="no database"):
-        """Returns the process, and a file without which the check fails with the complaint."""
+    def report(self, path, host, **fields):
+        """Writes the report of a program that follows drains, on a host named after the path."""
+        self.add(path, host, "/stele/health" + RECORDS, **{
+            "health": "healthy", "machine": path.replace("/", "-"), "follows_drains": True,
+            **fields})
+
+    def register(self, service, address, *flags):
+        """Returns the process, and a file without which the check fails."""
         healthy, check = (self.directory / f"{service}-{address}.{end}" for end in ("ok", "sh"))
         healthy.touch()
-        check.write_text(f"test -e '{healthy}' && exit\necho '{complaint}' >&2\nexit 1\n")
+        check.write_text(f"test -e '{healthy}'\n")
         process = self.start("service", "register", service, address, f"--check=sh {check}",
                              "--check-interval=100ms", "--check-retries=1", *flags)
         self.eventually(lambda: address in self.run_stele(
@@ -72,13 +78,14 @@ class StatesTest(ServicesCase):
         web_ok.unlink()
         page.wait_for("[role=alert]", "1 service has no ready instance: web")
         self.expect_services("web", "api", "mail")
-        page.wait_for(".changes li", "no database")
+        page.wait_for(".changes li", "the check failed")
         api.terminate()
         api_ok.unlink()
         mail.kill()
         self.add("cache/a", "192.0.2.8")
         self.add("cache/b", "192.0.2.9")
-        self.stele("service", "drain", "--host=192.0.2.9", "--note=new disks")
+        self.report("cache/b", "192.0.2.9")
+        self.stele("service", "drain", "--host=cache-b", "--note=new disks")
         self.expect(lambda: self.rows("services"), [
             ["mail", "down", "1 expired"], ["web", "down", "1 failing"],
             ["api", "degraded", "1 failing\n1 ready\n1 stopped"],
@@ -86,7 +93,7 @@ class StatesTest(ServicesCase):
         self.assertEqual([row[1] for row in self.rows("instances")],
                          ["failing", "expired", "failing", "drained", "ready", "ready", "stopped"])
         self.assertEqual([row[::2] for row in self.rows("drained-hosts")],
-                         [["192.0.2.9", "new disks"]])
+                         [["cache-b", "new disks"]])
         page.wait_for(".changes li", "its lease has expired")
         self.assertEqual(page.texts("main button:not([hidden])"), [])
         self.snap("services")
@@ -101,11 +108,11 @@ class StatesTest(ServicesCase):
 
     def test_reasons_notes_and_metadata_stay_text(self):
         page = self.browser
-        _, healthy = self.register("web", "192.0.2.1:80", complaint=MARKUP)
+        self.report("web/a", "192.0.2.1", health="unhealthy", reason=MARKUP)
         self.add("db/a", "192.0.2.2", meta={"owner": MARKUP + "\u202e"})
         self.add("db/b", "192.0.2.3")
-        self.stele("service", "drain", "--host=192.0.2.3", f"--note=note {MARKUP}")
-        healthy.unlink()
+        self.report("db/b", "192.0.2.3")
+        self.stele("service", "drain", "--host=db-b", f"--note=note {MARKUP}")
         self.visit("services")
         for selector in "#instances tr:has(.pill.bad)", ".changes li:has(.pill.bad)":
             page.wait_for(selector, MARKUP)
@@ -224,8 +231,10 @@ class TeamsTest(ServicesCase):
         self.register("web-ledger", "192.0.2.77:80", billing)
         self.visit("services", shop)
         page.wait_for(".notice", "only the services that your user may read")
-        self.stele("service", "drain", "web-ledger", "192.0.2.77:80", "--note=audit", billing)
-        self.stele("service", "drain", "web", "192.0.2.1:80", f"--note=leak {MARKUP}", shop)
+        self.stele("service", "drain", "web-ledger", "192.0.2.77:80", "--note=audit", billing,
+                   "--allow-outage")
+        self.stele("service", "drain", "web", "192.0.2.1:80", f"--note=leak {MARKUP}", shop,
+                   "--allow-outage")
         page.wait_for("#instances td", f"it was drained by shop: leak {MARKUP}")
         page.wait_for(".changes li:has(.pill.warn)", f"it was drained: leak {MARKUP}")
         self.assertEqual(page.texts(".changes li:has(.pill.warn) .user"), ["shop"])
@@ -249,7 +258,8 @@ class ManyInstancesTest(ServicesCase):
                       json.dumps({"host": "192.0.2.1", "port": n}))
                      for n in range(1, 10_000))
         self.add("zone/a", "192.0.2.2")
-        self.stele("service", "drain", "zone", "a")
+        self.report("zone/a", "192.0.2.2")
+        self.stele("service", "drain", "zone", "a", "--allow-outage")
         self.visit("services")
         page.wait_for("#instances .place", "1–50 of 10,000")
         page.wait_for("#services .place", "1–10 of 201")

@@ -57,7 +57,7 @@ class InstanceStateTest : public ::testing::Test {
                         NameOf(instances[0].state), ": ", instances[0].reason);
   }
 
-  InstanceStatus::Owner Owner() { return JudgeInstances(keys_, problems_).at(0).owner; }
+  bool FollowsDrains() { return JudgeInstances(keys_, problems_).at(0).follows_drains; }
 
   ServiceKeys keys_;
   Strings problems_;
@@ -88,7 +88,7 @@ TEST_F(InstanceStateTest, AReportSaysWhyThereIsNoRecord) {
 TEST_F(InstanceStateTest, TheReportOfRelease060IsRead) {
   Given({{kReport, R"({"health":"unhealthy","host":"10.0.0.7","port":80,"reason":"no"})"}});
   EXPECT_EQ(Judged(), "!failing: no");
-  EXPECT_EQ(Owner(), InstanceStatus::Owner::kOther);
+  EXPECT_FALSE(FollowsDrains());
 }
 
 TEST_F(InstanceStateTest, OnlyAnEndThatNobodyWantedMakesAServiceDown) {
@@ -111,7 +111,7 @@ TEST_F(InstanceStateTest, ADeadServiceStaysDownWithoutItsHistory) {
                           Report(ServiceHealth::kStarting).value};
   Given({expected});
   EXPECT_THAT(Judged(), HasSubstr("!expired: its program does not run; if it is retired, run"));
-  EXPECT_EQ(Owner(), InstanceStatus::Owner::kFollowsDrains);
+  EXPECT_TRUE(FollowsDrains());
   Given({});
   Ended(Record(), End::Cause::kExpired, 3);
   Ended(expected, End::Cause::kDeleted, 4);
@@ -133,13 +133,12 @@ TEST_F(InstanceStateTest, ADrainShowsItsNoteAndWhatElseIsWrong) {
 }
 
 TEST_F(InstanceStateTest, TheOwnerOfARecordIsKnownByItsLease) {
-  using enum InstanceStatus::Owner;
   Given({Record(), Report(ServiceHealth::kReady)});
-  EXPECT_EQ(Owner(), kFollowsDrains);
+  EXPECT_TRUE(FollowsDrains());
   Given({Record(kLease + 1), Report(ServiceHealth::kReady)});
-  EXPECT_EQ(Owner(), kOther);
+  EXPECT_FALSE(FollowsDrains());
   Given({Record(0)});
-  EXPECT_EQ(Owner(), kNobody);
+  EXPECT_FALSE(FollowsDrains());
 }
 
 TEST_F(InstanceStateTest, MalformedKeysAreReportedAndHarmNoOthers) {

@@ -4,6 +4,7 @@ import json
 import pathlib
 import re
 import shlex
+import socket
 import subprocess
 
 from command_case import SERVER, main
@@ -13,6 +14,7 @@ from waiting import eventually
 
 GRANT = pathlib.Path(__file__).resolve().parents[3] / "examples/service/grant"
 A, B = "192.0.2.1:80", "192.0.2.1:81"
+HOST = f"--host={socket.gethostname()}"
 
 
 class TeamsTest(SecureTest):
@@ -60,18 +62,19 @@ class TeamsTest(SecureTest):
                       self.run_as("shop", "service", "list", "shpo", code=1))
         self.run_as("shop", "service", "drain", "shop2", B, code=1)
         self.assertIn("also name the service",
-                      self.run_as("shop", "service", "drain", "--host=192.0.2.1", code=1))
+                      self.run_as("shop", "service", "drain", HOST, code=1))
         self.assertIn("read --prefix /skydns/internal/fleet/", self.run_as(
             "shop", "service", "serve", "--dns-listen=127.0.0.1:0", "--http-listen=off", code=1))
-        self.run_as("shop", "service", "drain", "shop", A, "--note=leak")
+        self.run_as("shop", "service", "drain", "shop", A, "--note=leak", "--allow-outage")
         self.assertIn("drained by shop: leak", self.stele("service", "list", "--all"))
         self.assertRegex(self.stele("history", "--prefix", "/stele/health/"),
                          r"shop +created .*@drain .*drain: leak")
         self.assertIn("shop has no ready instance", self.run_as("shop", "status"))
         self.assertNotIn("no ready instance", self.run_as("shop2", "status"))
-        self.stele("service", "drain", "--host=192.0.2.1")
+        self.stele("service", "drain", HOST)
         self.assertIn("whole host", self.run_as("shop2", "service", "undrain", "shop2", B, code=1))
-        self.stele("service", "undrain", "--host=192.0.2.1")
+        self.assertIn("drained by shop: leak",
+                      self.stele("service", "undrain", HOST, "--command-timeout=3s", code=1))
         self.assertEqual(self.states(), {"shop": "drained", "shop2": "ready"})
         self.assertNotIn("Warning", self.log.read_text())
 
@@ -92,7 +95,7 @@ class TeamsTest(SecureTest):
         self.log.write_text("")
         self.launch("old", "service", "register", "web", A)
         self.wait_for({"web": "ready"}, "old")
-        self.stele("service", "drain", "web", A)
+        self.stele("service", "drain", "web", A, "--allow-outage")
         self.assertNotIn("Warning", self.log.read_text())
 
     def test_the_library_registers_over_tls_and_outlives_its_lease(self):
@@ -102,7 +105,7 @@ class TeamsTest(SecureTest):
         self.wait_for({"shop": "ready"})
         self.stele("lease", "revoke", self.stele("lease", "list").split()[-1])
         self.wait_for({"shop": "ready"})
-        self.stele("service", "drain", "shop", "a")
+        self.stele("service", "drain", "shop", "a", "--allow-outage")
         self.stele("service", "undrain", "shop", "a")
 
 

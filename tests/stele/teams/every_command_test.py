@@ -81,7 +81,7 @@ LIMITED = {
     "service watch": "until_output stele service watch shop",
     "service register": "until_true 'as_root service list shop | grep :83' "
                         "stele service register shop 127.0.0.1:83 --check true; echo 1",
-    "service drain": "stele service drain shop 127.0.0.1:82",
+    "service drain": "stele service drain shop 127.0.0.1:82 --allow-outage",
     "service undrain": "stele service undrain shop 127.0.0.1:82",
     "service serve": "until_true ': < /dev/tcp/127.0.0.1/$PORT' stele service serve "
                      "--dns-listen off --http-listen 127.0.0.1:$PORT; echo 1",
