@@ -52,6 +52,9 @@ class UnitsTest(ScratchCase):
             with self.subTest(unit.name):
                 self.assertEqual(self.verify(unit.name, unit.read_text()), (0, ""))
 
+    def test_each_name_has_its_own_user(self):
+        self.assertEqual({setting(unit, "User") for unit in UNITS}, {"stele-%i"})
+
     def test_systemd_would_notice_a_mistake(self):
         text = UNITS[0].read_text().replace("Restart=", "Restrat=")
         self.assertIn("Restrat", self.verify(UNITS[0].name, text)[1])
@@ -69,7 +72,8 @@ class UnitsTest(ScratchCase):
     def test_systemd_waits_longer_than_a_wrapper(self):
         for name in "elect", "exec", "register":
             unit = FOLDER / f"stele-{name}@.service"
-            own = int(re.search(r"--stop-timeout=(\d+)s", setting(unit, "ExecStart"))[1])
+            self.assertIn("--stop-timeout=${STOP_TIMEOUT}", setting(unit, "ExecStart"))
+            own = int(re.search(r"STOP_TIMEOUT=(\d+)s", setting(unit, "Environment"))[1])
             self.assertGreaterEqual(int(setting(unit, "TimeoutStopSec")[:-1]), own + 15, name)
             self.assertEqual(setting(unit, "KillMode"), "mixed", name)
 

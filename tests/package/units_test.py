@@ -97,6 +97,12 @@ class UnitsTest(UnitsCase):
                   "for prefix in /skydns/ /stele/health/ /shop/ scheduler/; do\n"
                   "  stele role grant-permission shop readwrite --prefix $prefix; done")
         cls.follow_manual("Give the units a certificate")
+        # The other instances of these tests share that certificate, and so its user.
+        for name in "b", "c", "late", "brief", "plain", "deaf", "bad", "worse":
+            for kind in "register", "register-unit", "exec", "elect", "render", "serve", "renew":
+                cls.write(f"etc/systemd/system/stele-{kind}@{name}.service.d/user.conf",
+                          "[Service]\nUser=stele-shop\n")
+        cls.shell("systemctl daemon-reload")
 
     def test_the_package_enables_and_starts_nothing(self):
         self.assertEqual(self.installed, "")
@@ -104,11 +110,11 @@ class UnitsTest(UnitsCase):
     def test_register_removes_the_record_before_the_program_gets_sigterm(self):
         self.follow_manual("Register a program")
         self.await_output("stele service list web", "127.0.0.1:8000")
-        self.shell("systemctl reload stele-register@web")
+        self.shell("systemctl reload stele-register@shop")
         self.await_notes("web", "HUP")
-        self.stop_cleanly("stele-register@web")
+        self.stop_cleanly("stele-register@shop")
         self.assertEqual(self.shell("cat /srv/notes/web"),
-                         "start stele-client \nHUP\nTERM\nrecords: 0, child: ok\n")
+                         "start stele-shop \nHUP\nTERM\nrecords: 0, child: ok\n")
         self.shell("busybox wget -q -O- http://127.0.0.1:8000/", code=1)
 
     def test_register_unit_follows_the_unit_of_its_program(self):
@@ -133,24 +139,24 @@ ExecStop=/bin/sh -c '. /etc/stele/certs/shop/env; stele service list --all >/srv
 
     def test_exec_restarts_its_program_for_a_change(self):
         self.follow_manual("Run a program with its keys")
-        self.await_notes("worker", "start stele-client 20")
+        self.await_notes("worker", "start stele-shop 20")
         self.shell("stele put /shop/config/pool 30")
-        self.await_notes("worker", "start stele-client 30")
-        self.shell("systemctl reload stele-exec@worker")
+        self.await_notes("worker", "start stele-shop 30")
+        self.shell("systemctl reload stele-exec@shop")
         self.await_notes("worker", "HUP")
-        self.assertEqual(self.fact("stele-exec@worker", "NRestarts"), "0")
-        self.stop_cleanly("stele-exec@worker")
+        self.assertEqual(self.fact("stele-exec@shop", "NRestarts"), "0")
+        self.stop_cleanly("stele-exec@shop")
 
     def test_elect_hands_over_when_the_leader_is_stopped(self):
         self.follow_manual("Run a program on one host at a time")
-        self.await_notes("scheduler", "start stele-client")
-        self.shell("cd /etc/stele/elect; cp scheduler.env b.env; cp scheduler.env c.env\n"
+        self.await_notes("scheduler", "start stele-shop")
+        self.shell("cd /etc/stele/elect; cp shop.env b.env; cp shop.env c.env\n"
                    "systemctl start stele-elect@b stele-elect@c")
         self.await_output("stele locks", r"(?s)waits.*waits")
-        self.shell("systemctl reload stele-elect@scheduler stele-elect@b")
+        self.shell("systemctl reload stele-elect@shop stele-elect@b")
         self.await_notes("scheduler", "HUP")
         self.stop_cleanly("stele-elect@c")
-        self.stop_cleanly("stele-elect@scheduler")
+        self.stop_cleanly("stele-elect@shop")
         self.await_notes("scheduler", r"\Astart .*\nHUP\nTERM\nstart .*\n\Z")
         self.assertEqual(self.fact("stele-elect@b", "NRestarts"), "0")
 
@@ -174,16 +180,16 @@ ExecStop=/bin/sh -c '. /etc/stele/certs/shop/env; stele service list --all >/srv
         self.follow_manual("Serve DNS and Prometheus")
         self.await_output("busybox nslookup -type=a db.fleet.internal 127.0.0.2", "192.0.2.7")
         self.await_output("busybox wget -q -O- http://127.0.0.1:2354/v1/targets", "192.0.2.7:1")
-        self.stop_cleanly("stele-serve@local")
+        self.stop_cleanly("stele-serve@shop")
 
     def test_renew_replaces_a_certificate_that_is_due(self):
         self.shell("stele cert issue shop --ttl 10s --out /etc/stele/certs/brief\n"
-                   "chown -R stele-client: /etc/stele/certs/brief")
+                   "chown -R stele-shop: /etc/stele/certs/brief")
         certificate = self.root.path / "etc/stele/certs/brief/client.crt"
         before = certificate.read_text()
         self.write("etc/stele/renew/brief.env", "ARGS=--exec 'id -un >/srv/notes/renewed'\n")
         self.root.start("stele-renew@brief")
-        self.await_notes("renewed", "stele-client")
+        self.await_notes("renewed", "stele-shop")
         self.assertNotEqual(certificate.read_text(), before)
         self.stop_cleanly("stele-renew@brief")
         self.root.start("stele-renew@shop")
@@ -205,7 +211,7 @@ ExecStop=/bin/sh -c '. /etc/stele/certs/shop/env; stele service list --all >/srv
             self.await_output(f"journalctl -t stele-{kind}@late", r"(?i)store|connect|deadline")
         self.root.start("stele")
         self.await_output("stele service list late", "127.0.0.1:1")
-        self.await_notes("worker", "start stele-client 7")
+        self.await_notes("worker", "start stele-shop 7")
         self.await_notes("scheduler", "start")
         self.await_notes("rendered", "pool 7")
         self.await_output("busybox wget -q -O- http://127.0.0.1:2354/v1/targets", "127.0.0.1:1")
@@ -228,7 +234,7 @@ ExecStop=/bin/sh -c '. /etc/stele/certs/shop/env; stele service list --all >/srv
 
     def test_an_instance_can_have_its_own_stop_timeout(self):
         self.write("etc/stele/register/deaf.env", "CERT_DIR=/etc/stele/certs/shop\n"
-                   "ARGS=deaf 127.0.0.1:4 --stop-timeout 1s -- "
+                   "STOP_TIMEOUT=1s\nARGS=deaf 127.0.0.1:4 -- "
                    """sh -c 'trap "" TERM; echo up >/srv/notes/deaf; sleep 600'\n""")
         self.root.start("stele-register@deaf")
         self.await_notes("deaf", "^up")
@@ -256,6 +262,11 @@ ExecStop=/bin/sh -c '. /etc/stele/certs/shop/env; stele service list --all >/srv
         self.write("etc/stele/register/worse.env", "ARGS=web no-port\n")
         self.await_refusal("stele-register@worse", "must be HOST:PORT")
         self.assertIn("Assertion failed", self.shell("systemctl start stele-exec@none", code=1))
+
+    def test_an_instance_cannot_read_the_certificate_of_another_name(self):
+        self.shell("useradd --system stele-other")
+        self.write("etc/stele/serve/other.env", "CERT_DIR=/etc/stele/certs/shop\n")
+        self.await_refusal("stele-serve@other", "cannot read|belongs to another user")
 
     def test_the_env_file_of_another_user_is_not_run(self):
         self.write("etc/systemd/system/stele-serve@root.service.d/user.conf",
