@@ -59,9 +59,7 @@ absl::StatusOr<ChildProgram> ChildProgram::Start(std::vector<std::string> words,
   sigset_t none;
   sigemptyset(&none);
   posix_spawnattr_setsigmask(&attributes, &none);
-  posix_spawnattr_setflags(&attributes, options.has_own_group
-                                            ? POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETPGROUP
-                                            : POSIX_SPAWN_SETSIGMASK);
+  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
   // What we are given is not for the program: it could be the list that a shell's loop reads.
   posix_spawn_file_actions_t files;
   posix_spawn_file_actions_init(&files);

@@ -13,7 +13,6 @@ namespace stele::cli {
 
 struct ChildOptions {
   bool keeps_input = false;       // it reads our standard input instead of /dev/null
-  bool has_own_group = false;     // it leads a new process group
   bool writes_to_errors = false;  // its standard output is our standard error
 };
 

@@ -9,6 +9,7 @@
 #include "src/stele/console/commands.h"
 #include "src/stele/delivery/commands.h"
 #include "src/stele/delivery/rollout_survey.h"
+#include "src/stele/delivery/stale_files.h"
 #include "src/stele/follow/commands.h"
 #include "src/stele/history/commands.h"
 #include "src/stele/kubeadm/command.h"
@@ -56,6 +57,7 @@ constexpr FleetParts kFleet = {NoCommands, NoCommands, NoSection, RefusedCalls};
 
 std::vector<status::Finding> ProgramFindings(const client::Caller& caller) {
   std::vector<status::Finding> findings = delivery::RolloutFindings(caller);
+  std::ranges::move(delivery::StaleFileFindings(caller), std::back_inserter(findings));
   std::ranges::move(service::ServiceFindings(caller), std::back_inserter(findings));
   return findings;
 }

@@ -218,6 +218,10 @@ inline constexpr auto kKinds = std::to_array<KindRow>({
     // lost. The user must be allowed to read all rollouts and their keys.
     // Action: See why with `stele rollout status`.
     {"rollout", KindRow::kNote, KindRow::kClient},
+    // The files of a `stele render` (programs.md#rendered-files) do not have the present keys and
+    // services, or their reload has failed. The metric does not have this kind.
+    // Action: See why in the log of that command.
+    {"stale-file", KindRow::kNote, KindRow::kClient},
     // A service (discovery.md#states) that the user may read has instances that should serve, and
     // none is ready. Its alert reads the metrics of `stele service serve`.
     // Action: See why with `stele service list --all`.

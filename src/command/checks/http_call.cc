@@ -21,6 +21,8 @@ absl::StatusOr<HttpResponse> Perform(const HttpCall& call) {
   client.Set(CURLOPT_PROXY, "");
   client.Set(CURLOPT_CONNECT_ONLY, call.connect_only ? 1L : 0L);
   client.Set(CURLOPT_TIMEOUT_MS, absl::ToInt64Milliseconds(call.timeout));
+  client.Set(CURLOPT_FOLLOWLOCATION, call.redirects_max > 0 ? 1L : 0L);
+  client.Set(CURLOPT_MAXREDIRS, call.redirects_max);
   if (!call.unix_socket.empty()) client.Set(CURLOPT_UNIX_SOCKET_PATH, call.unix_socket.c_str());
   const std::unique_ptr<FILE, int (*)(FILE*)> archive(
       call.archive.empty() ? nullptr : std::fopen(call.archive.c_str(), "rbe"), std::fclose);

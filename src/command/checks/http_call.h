@@ -25,7 +25,8 @@ struct HttpCall {
   // Gets the body of a 2xx response in pieces, and an empty piece about once a second. Returning
   // false ends the call without an error. Without it, the body is collected.
   std::function<bool(std::string_view)> on_data = nullptr;
-  std::string archive = {};  // a tar file that is the body of a POST
+  std::string archive = {};   // a tar file that is the body of a POST
+  int64_t redirects_max = 0;  // that are followed; one more is a failure, unless this is 0
 };
 
 struct HttpResponse {

@@ -5,8 +5,10 @@
 
 namespace stele {
 
-absl::Status ProbeUrl(const std::string& url, bool connect_only, absl::Duration timeout) {
-  HttpCall call = {.url = url, .timeout = timeout, .connect_only = connect_only};
+absl::Status ProbeUrl(const std::string& url, bool connect_only, absl::Duration timeout,
+                      int redirects_max) {
+  HttpCall call = {
+      .url = url, .timeout = timeout, .connect_only = connect_only, .redirects_max = redirects_max};
   call.on_data = [](std::string_view data) { return data.empty(); };  // the body does not matter
   const absl::StatusOr<HttpResponse> response = Perform(call);
   if (!response.ok()) return absl::UnknownError(response.status().message());

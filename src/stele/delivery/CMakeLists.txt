@@ -5,8 +5,8 @@ pkg_check_modules(LUA REQUIRED IMPORTED_TARGET lua5.4-c++)
 stele_library(stele_delivery
   SOURCES environment.cc exec_command.cc expressions.cc feed.cc layers.cc name_order.cc
           output_file.cc render_command.cc renderer.cc replica.cc rollout.cc rollout_commands.cc
-          rollout_store.cc snapshot.cc presence.cc rollout_survey.cc suspects.cc template.cc
-          template_syntax.cc
+          rollout_store.cc snapshot.cc presence.cc rollout_survey.cc stale_files.cc suspects.cc
+          template.cc template_syntax.cc
   LIBS stele_discovery stele_service_commands stele_system stele_status stele_supervisor)
 target_link_libraries(stele_delivery PRIVATE PkgConfig::LUA)
 target_include_directories(stele_delivery SYSTEM PRIVATE ${MUSTACHE_INCLUDE_DIR})

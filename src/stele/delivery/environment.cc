@@ -16,18 +16,50 @@ namespace {
 constexpr std::size_t kVariableBytesMax = (std::size_t{128} << 10U) - 1;
 constexpr std::size_t kEnvironmentBytesMax = std::size_t{1} << 20U;
 
-// The loader and shells act on these. A key named `path` is also an easy mistake.
+// The loader, shells and language runtimes load code by these. A key named `path` is also an easy
+// mistake.
 bool IsReserved(const std::string& name) {
-  constexpr std::array<std::string_view, 10> kNames = {
-      "BASH_ENV",        "BASHOPTS",   "GCONV_PATH", "IFS", "LD_AUDIT",
-      "LD_LIBRARY_PATH", "LD_PRELOAD", "PATH",       "PS4", "SHELLOPTS"};
+  constexpr auto kNames = std::to_array<std::string_view>({"BASH_ENV",
+                                                           "BASHOPTS",
+                                                           "CLASSPATH",
+                                                           "DOTNET_STARTUP_HOOKS",
+                                                           "GCONV_PATH",
+                                                           "GEM_HOME",
+                                                           "GEM_PATH",
+                                                           "GIT_SSH_COMMAND",
+                                                           "IFS",
+                                                           "JAVA_OPTS",
+                                                           "JAVA_TOOL_OPTIONS",
+                                                           "JDK_JAVA_OPTIONS",
+                                                           "LD_AUDIT",
+                                                           "LD_LIBRARY_PATH",
+                                                           "LD_PRELOAD",
+                                                           "LUA_CPATH",
+                                                           "LUA_INIT",
+                                                           "LUA_PATH",
+                                                           "NODE_OPTIONS",
+                                                           "NODE_PATH",
+                                                           "OPENSSL_CONF",
+                                                           "OPENSSL_MODULES",
+                                                           "PATH",
+                                                           "PERL5LIB",
+                                                           "PERL5OPT",
+                                                           "PHPRC",
+                                                           "PHP_INI_SCAN_DIR",
+                                                           "PS4",
+                                                           "PYTHONHOME",
+                                                           "PYTHONPATH",
+                                                           "RUBYLIB",
+                                                           "RUBYOPT",
+                                                           "SHELLOPTS",
+                                                           "_JAVA_OPTIONS"});
   return std::ranges::contains(kNames, name);
 }
 
 }  // namespace
 
-absl::StatusOr<Environment> EnvironmentOf(const text::StringMap& keys, bool keeps_case,
-                                          const Layers& layers) {
+absl::StatusOr<text::Strings> EnvironmentOf(const text::StringMap& keys, bool keeps_case,
+                                            const Layers& layers, const text::Strings& allowed) {
   const text::StringMap overridden = Respellings(keys, layers, keeps_case);
   text::StringMap key_of;
   for (const auto& [key, value] : keys) {
@@ -40,15 +72,15 @@ absl::StatusOr<Environment> EnvironmentOf(const text::StringMap& keys, bool keep
                        " both give the variable ", text::Printable(other->first), "; delete one"));
     }
   }
-  Environment environment;
+  text::Strings environment;
   std::size_t bytes = 0;
   for (const auto& [name, key] : key_of) {
-    if (IsReserved(name)) {
-      environment.left_out.push_back(name);
-      continue;
+    if (IsReserved(name) && !std::ranges::contains(allowed, name)) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          "the key ", text::Quoted(key), " gives the variable ", name,
+          ", which decides which code runs; rename the key, or add --allow-variable ", name));
     }
-    const std::string& variable =
-        environment.variables.emplace_back(absl::StrCat(name, "=", keys.at(key)));
+    const std::string& variable = environment.emplace_back(absl::StrCat(name, "=", keys.at(key)));
     if (variable.size() > kVariableBytesMax || variable.find('\0') != std::string::npos) {
       return absl::InvalidArgumentError(absl::StrCat(
           "the value of ", text::Quoted(key),

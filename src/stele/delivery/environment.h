@@ -7,14 +7,11 @@
 
 namespace stele::delivery {
 
-struct Environment {
-  text::Strings variables;  // NAME=value, sorted by name
-  text::Strings left_out;   // the names of variables that decide which code a program runs
-};
-
-// Of two keys with one VariableName, that of the later layer counts. Fails for what no program
-// could be started with. Errors name keys, and never show a value.
-absl::StatusOr<Environment> EnvironmentOf(const text::StringMap& keys, bool keeps_case,
-                                          const Layers& layers = {});
+// NAME=value, sorted by name. Of two keys with one VariableName, that of the later layer counts.
+// Fails for what no program could be started with, and for a variable that decides which code runs,
+// unless `allowed` has its name. Errors name keys, and never show a value.
+absl::StatusOr<text::Strings> EnvironmentOf(const text::StringMap& keys, bool keeps_case,
+                                            const Layers& layers = {},
+                                            const text::Strings& allowed = {});
 
 }  // namespace stele::delivery

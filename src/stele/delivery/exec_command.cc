@@ -7,10 +7,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "src/base/status_macros.h"
-#include "src/base/text/printable.h"
+#include "src/command/typed_flags.h"
 #include "src/stele/delivery/commands.h"
 #include "src/stele/delivery/environment.h"
 #include "src/stele/delivery/replica.h"
+#include "src/stele/supervisor/credentials.h"
 #include "src/stele/supervisor/supervisor.h"
 
 namespace stele::delivery {
@@ -27,7 +28,8 @@ int SignalNamed(const std::string& name) {
 }
 
 struct ExecOptions {
-  supervisor::Options program = {.policy = {.stop_timeout = supervisor::kDefaultStopTimeout}};
+  supervisor::Options program;
+  text::Strings allowed_variables;
   bool keeps_case = false;
   int signal = 0;  // 0: restart
 };
@@ -52,19 +54,13 @@ class Execution {
     };
     const supervisor::Outcome outcome = supervisor_.Run({[this] { return variables_; }, follow});
     if (outcome.cause != supervisor::Cause::kCancelled) return outcome.status;
-    return cli::Failure(cli::kExitInterrupted, "interrupted while the program was not running");
+    return cli::Failure(cli::kExitInterrupted, "");
   }
 
  private:
-  absl::StatusOr<text::Strings> VariablesOf(const Snapshot& snapshot) {
-    STELE_TRY_ASSIGN(Environment environment,
-                     EnvironmentOf(snapshot.keys, options_.keeps_case, snapshot.layers));
-    if (std::exchange(left_out_, environment.left_out) != environment.left_out) {
-      for (const std::string& name : left_out_) {
-        Log(name + " is not taken from the store, because it decides which code runs");
-      }
-    }
-    return std::move(environment.variables);
+  absl::StatusOr<text::Strings> VariablesOf(const Snapshot& snapshot) const {
+    return EnvironmentOf(snapshot.keys, options_.keeps_case, snapshot.layers,
+                         options_.allowed_variables);
   }
 
   void Update(const Snapshot& snapshot) {
@@ -85,19 +81,22 @@ class Execution {
   const ExecOptions options_;
   supervisor::Supervisor supervisor_;
   text::Strings variables_;
-  text::Strings left_out_;
   std::string invalid_;  // why the last snapshot gives no environment
 };
 
 class ExecCommand {
  public:
   void Register(cli::FlagSet& flags) {
+    flags_ = &flags;
     feed_.Register(flags);
+    flags.Add("allow-variable", &options_.allowed_variables,
+              "Variables such as PATH or NODE_OPTIONS that a key may set, although they load code");
     flags.Add("keep-case", &options_.keeps_case, "Do not put the names of variables in upper case");
     flags.Add("signal", &signal_,
               "On a change, send this signal, such as HUP, instead of restarting");
-    flags.Add("check", &options_.program.program_check,
-              "With --rollout: a URL (http, https, tcp) or command that the program must pass");
+    flags.AddRepeated(
+        "check", &options_.program.program_checks,
+        "With --rollout: a URL (http, https, tcp) or command that the program must pass");
     options_.program.Register(flags);
   }
 
@@ -108,14 +107,16 @@ class ExecCommand {
           cli::kExitBadArguments,
           "exec takes --prefix PREFIX -- COMMAND; for a container, use `stele fleet exec`");
     }
-    STELE_TRY(feed_.Check());
+    STELE_TRY(feed_.Check(*flags_));
+    if (feed_.is_once)
+      STELE_TRY(cli::RefuseFlags(*flags_, {"signal"}, "has no effect with --once"));
     ExecOptions options = options_;
     options.program.command = arguments;
     options.signal = SignalNamed(signal_);
-    if (!signal_.empty() && options.signal == 0) {
+    if (flags_->IsGiven("signal") && options.signal == 0) {
       return cli::Failure(cli::kExitBadArguments, "--signal must be a name such as HUP or USR1");
     }
-    if (feed_.rollout.empty() && !options.program.program_check.empty()) {
+    if (feed_.rollout.empty() && !options.program.program_checks.empty()) {
       return cli::Failure(cli::kExitBadArguments, "--check needs --rollout NAME");
     }
     if (!feed_.rollout.empty() && options.signal != 0) {
@@ -124,7 +125,7 @@ class ExecCommand {
                           "--signal, or use `stele render --rollout` with --reload");
     }
     if (!feed_.rollout.empty()) {
-      options.program.policy.repeats = options.program.policy.ends_leftovers = true;
+      options.program.policy.repeats = true;
       options.program.timing.min_healthy = feed_.min_healthy;
     }
     STELE_TRY(options.program.Validate());
@@ -135,6 +136,7 @@ class ExecCommand {
   }
 
  private:
+  const cli::FlagSet* flags_ = nullptr;
   FeedOptions feed_;
   ExecOptions options_;
   std::string signal_;
@@ -149,7 +151,7 @@ std::vector<cli::Command> ExecCommands() {
        "Restarts the program when a variable changes, and leaves it running while the store is\n"
        "down. Its exit code is passed on. With --rollout, replicas restart one at a time, and\n"
        "a change that makes the program exit or fail --check is refused.\n",
-       supervisor::PrepareWithWakeups<ExecCommand>}};
+       supervisor::WithholdingCredentials(supervisor::PrepareWithWakeups<ExecCommand>)}};
 }
 
 }  // namespace stele::delivery

@@ -12,9 +12,11 @@
 #include "src/command/discovery/catalog.h"
 #include "src/command/discovery/service.h"
 #include "src/command/grants.h"
+#include "src/command/typed_flags.h"
 #include "src/stele/delivery/rollout_store.h"
 #include "src/stele/history/command_parts.h"
 #include "src/stele/service/service_access.h"
+#include "src/stele/supervisor/credentials.h"
 
 namespace stele::delivery {
 namespace {
@@ -45,9 +47,10 @@ void FeedOptions::AddServices(const std::string& of_domain, const std::set<std::
   if (services.contains("")) services.clear();
 }
 
-absl::Status FeedOptions::Check() const {
+absl::Status FeedOptions::Check(const cli::FlagSet& flags) const {
   for (const std::string& each : prefix) STELE_TRY(history::RefuseOpenPrefix(each));
-  if (rollout.empty()) return absl::OkStatus();
+  if (!flags.IsGiven("rollout"))
+    return cli::RefuseFlags(flags, {"min-healthy"}, "needs --rollout NAME");
   if (prefix.empty() || is_once) {
     return cli::Failure(cli::kExitBadArguments, "--rollout needs --prefix, and excludes --once");
   }
@@ -83,7 +86,7 @@ absl::StatusOr<Snapshot> Feed::Start(bool waits) {
   }
   for (; IsOutage(first.status()); first = ReadFirst()) {
     if (supervisor::IsStopSignal(wakeups_.Wait(kReadRetryPause))) {
-      return cli::Failure(cli::kExitInterrupted, "interrupted while waiting for the store");
+      return cli::Failure(cli::kExitInterrupted, "");
     }
   }
   if (!first.ok()) return first;
@@ -108,6 +111,11 @@ absl::StatusOr<Snapshot> Feed::Start(bool waits) {
 std::optional<Snapshot> Feed::Take() {
   const std::lock_guard lock(mutex_);
   return std::exchange(newest_, std::nullopt);
+}
+
+bool Feed::is_refused() {
+  const std::lock_guard lock(mutex_);
+  return failure_ && failure_ != absl::StatusCode::kUnavailable;
 }
 
 absl::StatusOr<Snapshot> Feed::ReadFirst() {
@@ -201,6 +209,7 @@ void Feed::Run() {
 }
 
 void Feed::NoteFailure(const absl::Status& status) {
+  if (supervisor::EndIfLockedOut(caller_, status, wakeups_)) return;
   const absl::StatusCode code = IsOutage(status) ? absl::StatusCode::kUnavailable : status.code();
   const std::lock_guard lock(mutex_);
   if (is_stopped_ || std::exchange(failure_, code) == code) return;

@@ -36,7 +36,7 @@ struct FeedOptions {
   void Register(cli::FlagSet& flags);
   // Adds to those that are needed. "" is all.
   void AddServices(const std::string& of_domain, const std::set<std::string>& names);
-  absl::Status Check() const;
+  absl::Status Check(const cli::FlagSet& flags) const;
   // A first prefix without keys counts as a failure, unless that is allowed: it is usually a typing
   // error, an accidental delete or the wrong store.
   absl::Status RefuseEmpty(const Snapshot& snapshot) const;
@@ -52,11 +52,14 @@ class Feed {
 
   // Returns the first snapshot. Unless the options say once, it may wait while the store is down,
   // and then follows the changes: each new snapshot notifies `wakeups`, and a failure is only
-  // logged.
+  // logged, unless it is permanent and so goes to Wakeups::Fail.
   absl::StatusOr<Snapshot> Start(bool waits = true);
 
   // The newest snapshot, if there is one that has not been taken.
   std::optional<Snapshot> Take();
+
+  // Whether the store answers, but gives no snapshot, as after the loss of all keys or of a grant.
+  bool is_refused();
 
   const client::Caller& caller() const { return caller_; }
 

@@ -10,23 +10,27 @@
 #include <system_error>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "src/base/host_name.h"
 #include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/base/text/text_file.h"
 #include "src/client/boot_time.h"
 #include "src/command/discovery/service.h"
 #include "src/command/result.h"
+#include "src/command/typed_flags.h"
 #include "src/stele/delivery/commands.h"
 #include "src/stele/delivery/renderer.h"
 #include "src/stele/delivery/replica.h"
+#include "src/stele/delivery/stale_files.h"
 #include "src/stele/delivery/suspects.h"
+#include "src/stele/supervisor/credentials.h"
 #include "src/stele/supervisor/health_monitor.h"
 #include "src/stele/supervisor/process_tree.h"
+#include "src/stele/supervisor/public_reason.h"
 
 namespace stele::delivery {
 namespace {
@@ -54,7 +58,7 @@ std::optional<std::vector<Template>> TakeEdits(const Reread& reread, Renderer& r
 
 using Deliver = std::function<absl::Status(const Snapshot&)>;
 
-absl::Status DeliverWhatPasses(const Deliver& deliver, const Snapshot& snapshot,
+absl::Status DeliverWhatPasses(const Deliver& deliver, const Snapshot& snapshot, bool has_edits,
                                Suspects& suspects) {
   absl::Status status = deliver(snapshot);
   if (status.ok()) {
@@ -62,7 +66,7 @@ absl::Status DeliverWhatPasses(const Deliver& deliver, const Snapshot& snapshot,
     suspects.NoteDelivery(snapshot, {});
   }
   if (!IsCheckFailure(status)) return status;
-  for (const Suspects::Instances& instances : suspects.Tries(snapshot)) {
+  for (const Suspects::Instances& instances : suspects.Tries(snapshot, has_edits)) {
     const Snapshot fewer = Suspects::Without(instances, snapshot);
     absl::Status delivered = deliver(fewer);
     if (IsCheckFailure(delivered)) continue;
@@ -78,24 +82,28 @@ absl::Status DeliverWhatPasses(const Deliver& deliver, const Snapshot& snapshot,
 }
 
 // A failure is tried again, because a check or a reload may depend on more than the files.
-void Follow(Renderer& renderer, Replica& replica, const Reread& reread, const std::string& check,
-            const supervisor::CheckTiming& timing, const Wakeups& wakeups, Snapshot snapshot) {
+void Follow(Renderer& renderer, Replica& replica, const Reread& reread, const text::Strings& checks,
+            const supervisor::CheckTiming& timing, const Wakeups& wakeups,
+            supervisor::LeasedKey& stale_mark, Snapshot snapshot) {
   std::optional<std::vector<Template>> former;  // while edited templates are tried
   absl::Status logged;
+  std::string complaint;  // of --program-check, as it was last logged
   std::optional<supervisor::HealthMonitor> monitor;
   std::optional<text::StringMap> monitored;  // the keys that the checks are about
   absl::Duration pause = absl::Seconds(1);
   Suspects suspects;
-  std::string with_id;
+  text::Strings with_id;
   const Deliver deliver = [&](const Snapshot& tried) {
-    with_id = absl::StrReplaceAll(
-        check, {{kConfigIdTag, check.empty() ? "" : renderer.ConfigIdOf(tried)}});
+    with_id = checks;
+    for (std::string& check : with_id) {
+      absl::StrReplaceAll({{kConfigIdTag, renderer.ConfigIdOf(tried)}}, &check);
+    }
     // Services that come and go must not restart the trial of a rollout.
     if (monitor) monitor->Replace(with_id);
     return renderer.Deliver(tried);
   };
   while (true) {
-    const absl::Status status = DeliverWhatPasses(deliver, snapshot, suspects);
+    const absl::Status status = DeliverWhatPasses(deliver, snapshot, former.has_value(), suspects);
     if (std::optional<std::vector<Template>> before = std::exchange(former, std::nullopt)) {
       Log(status.ok() ? "using the edited templates"
                       : absl::StrCat("keeping the former templates: ", status.message()));
@@ -125,9 +133,15 @@ void Follow(Renderer& renderer, Replica& replica, const Reread& reread, const st
       signal = wakeups.Wait(std::min(retry.Left(), absl::Seconds(1)));
       if (supervisor::IsStopSignal(signal)) return;
       supervisor::ReapOrphans();
-      newer = replica.Step(status.ok() && monitor
-                               ? monitor->condition()
-                               : Condition{Health::kFailing, std::string(status.message())});
+      const Condition condition =
+          status.ok() && monitor ? monitor->condition()
+                                 : Condition{Health::kFailing, supervisor::PublicReasonOf(status)};
+      if (condition.health == Health::kFailing &&
+          std::exchange(complaint, condition.details) != condition.details && !complaint.empty()) {
+        Log(complaint);
+      }
+      newer = replica.Step(condition);
+      stale_mark.Want(!status.ok() || replica.is_behind());
       if (renderer.HasMoved()) break;
     }
     if (newer) snapshot = *std::move(newer);
@@ -138,14 +152,15 @@ void Follow(Renderer& renderer, Replica& replica, const Reread& reread, const st
 class RenderCommand {
  public:
   void Register(cli::FlagSet& flags) {
+    flags_ = &flags;
     feed_.Register(flags);
-    flags.Add(
-        "check", &hooks_.check,
+    flags.AddRepeated(
+        "check", &hooks_.checks,
         "A shell command that must accept the new files: as $1, $2 and so on, or else in place");
-    flags.Add("reload", &hooks_.reload, "A shell command to run after files have changed");
+    flags.AddRepeated("reload", &hooks_.reloads, "A shell command to run after files have changed");
     flags.AddDuration("hook-timeout", &hooks_.timeout, "How long --check and --reload may take");
-    flags.Add(
-        "program-check", &program_check_,
+    flags.AddRepeated(
+        "program-check", &program_checks_,
         "With --rollout: a URL (http, https, tcp) or command that must pass after the reload");
     timing_.Register(flags);
     flags.Add("in-place", &is_in_place_,
@@ -159,13 +174,15 @@ class RenderCommand {
   absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
                    const cli::Arguments& arguments) const {
     FeedOptions options = feed_;
-    if (!program_check_.empty() && options.rollout.empty()) {
+    if (!program_checks_.empty() && options.rollout.empty()) {
       return Usage("--program-check needs --rollout NAME");
     }
-    STELE_TRY(timing_.Validate(program_check_));
+    STELE_TRY(timing_.Validate(program_checks_));
+    STELE_TRY(cli::RefuseEmpty(*flags_, "check", hooks_.checks));
+    STELE_TRY(cli::RefuseEmpty(*flags_, "reload", hooks_.reloads));
+    STELE_TRY(options.Check(*flags_));
     options.is_once |= is_dry_run_;
     if (is_dry_run_) options.rollout.clear();
-    STELE_TRY(options.Check());
     STELE_TRY_ASSIGN(std::vector<Target> targets, ReadTargets(arguments));
     text::Strings files;
     for (const Target& target : targets) {
@@ -193,15 +210,14 @@ class RenderCommand {
     }
     supervisor::CheckTiming timing = timing_;
     timing.min_healthy = options.min_healthy;
-    if (!options.rollout.empty() && !absl::StrContains(program_check_, kConfigIdTag)) {
-      Log("a program that keeps its old files will count as healthy; to notice that, use "
-          "{{config_id}} in a template and in --program-check");
-    }
     const Reread reread = [&](Snapshot& snapshot) {
       return RereadTemplates(arguments, replica, snapshot);
     };
-    Follow(renderer, replica, reread, program_check_, timing, wakeups, std::move(first));
-    return absl::OkStatus();
+    supervisor::LeasedKey stale_mark(*caller.client, StaleFileKey(stele::OwnHostName(), files[0]),
+                                     absl::Seconds(10), wakeups);
+    Follow(renderer, replica, reread, program_checks_, timing, wakeups, stale_mark,
+           std::move(first));
+    return wakeups.failure();
   }
 
  private:
@@ -249,7 +265,7 @@ class RenderCommand {
     mode_t mode = 0;
     const auto [end, error] =
         std::from_chars(mode_.data(), std::to_address(mode_.end()), mode, kOctal);
-    if (!mode_.empty() && (error != std::errc() || *end != '\0' || mode > 0777)) {
+    if (flags_->IsGiven("mode") && (error != std::errc() || *end != '\0' || mode > 0777)) {
       return Usage("--mode must be octal, such as 640");
     }
     if (const absl::Status valid = stele::ValidateDnsName(domain_); !valid.ok()) {
@@ -284,11 +300,12 @@ class RenderCommand {
     return targets;
   }
 
+  const cli::FlagSet* flags_ = nullptr;
   FeedOptions feed_;
   Hooks hooks_;
   std::string mode_;
   std::string domain_ = std::string(stele::kDefaultDomain);
-  std::string program_check_;
+  text::Strings program_checks_;
   // The program serves while it reloads, so a failure must be noticed soon.
   supervisor::CheckTiming timing_ = {.start_period = absl::ZeroDuration()};
   bool is_in_place_ = false;
@@ -314,7 +331,7 @@ std::vector<cli::Command> RenderCommands() {
        "  {{lua json(keys.db).port}}  {{#lua keys.tier == 'prod'}}...{{/lua}}     expressions\n\n"
        "The files stay as they are while the store is down, a key is missing or --check fails.\n"
        "SIGHUP reads the templates again. If one of them is broken, the former ones stay in use.\n",
-       supervisor::PrepareWithWakeups<RenderCommand>}};
+       supervisor::WithholdingCredentials(supervisor::PrepareWithWakeups<RenderCommand>)}};
 }
 
 }  // namespace stele::delivery

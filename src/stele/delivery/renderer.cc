@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <set>
 #include <system_error>
 
 #include "absl/cleanup/cleanup.h"
@@ -11,7 +12,9 @@
 #include "src/base/sha256.h"
 #include "src/base/status_macros.h"
 #include "src/command/system/program.h"
+#include "src/stele/service/service_text.h"
 #include "src/stele/supervisor/notice.h"
+#include "src/stele/supervisor/public_reason.h"
 
 namespace stele::delivery {
 namespace {
@@ -31,15 +34,21 @@ bool UsesArguments(const std::string& command) {
 bool IsCheckFailure(const absl::Status& status) { return absl::IsFailedPrecondition(status); }
 
 std::string Renderer::ConfigIdOf(const Snapshot& snapshot) const {
-  std::string digests;
+  std::string digests = absl::StrCat(snapshot.last_put);
+  std::set<std::string> services;
   for (const Target& target : targets_) {
     digests += Sha256Of(target.source.text());
-    // Services that no file shows must not cause a reload.
-    if (target.source.uses_services()) {
-      digests += Sha256Of(target.source.Render(snapshot).value_or(""));
-    }
+    services.insert(target.source.services().begin(), target.source.services().end());
   }
-  for (const auto& [name, value] : snapshot.keys) digests += Sha256Of(name) + Sha256Of(value);
+  // A delete leaves no revision, but removes a name or uncovers another layer.
+  for (const auto& [name, value] : snapshot.keys) digests += Sha256Of(name);
+  for (const auto& [name, layer] : snapshot.layers)
+    absl::StrAppend(&digests, Sha256Of(name), layer);
+  for (const stele::ServiceRecord& record : snapshot.services) {
+    // Services that no template names must not cause a reload.
+    if (!services.contains("") && !services.contains(record.service())) continue;
+    digests += Sha256Of(text::JsonText(service::RecordJson(record)));
+  }
   return absl::BytesToHexString(Sha256Of(digests).substr(0, 8));
 }
 
@@ -77,19 +86,24 @@ absl::Status Renderer::Deliver(const Snapshot& snapshot) {
 }
 
 // The command is the user's own text. File names are its arguments, and values are not in it.
-absl::Status Renderer::RunHook(const std::string& flag, const std::string& command,
-                               const text::Strings& files) const {
-  text::Strings words = {"sh", "-c", command, "sh"};
-  words.insert(words.end(), files.begin(), files.end());
-  absl::Status status = stele::RunProgram(std::move(words), hooks_.timeout).status();
-  if (status.ok()) return status;
-  std::string message(status.message());
-  // The staged files have other names each time, which would make each failure look new.
-  for (std::size_t i = 0; i < files.size(); ++i) {
-    absl::StrReplaceAll({{files[i], targets_[i].file.path().string()}, {"\n", "; "}}, &message);
+absl::Status Renderer::RunHooks(const std::string& flag, const text::Strings& commands,
+                                const text::Strings& files) const {
+  for (const std::string& command : commands) {
+    text::Strings words = {"sh", "-c", command, "sh"};
+    words.insert(words.end(), files.begin(), files.end());
+    const absl::Status status = stele::RunProgram(std::move(words), hooks_.timeout).status();
+    if (status.ok()) continue;
+    std::string message(status.message());
+    // The staged files have other names each time, which would make each failure look new.
+    for (std::size_t i = 0; i < files.size(); ++i) {
+      absl::StrReplaceAll({{files[i], targets_[i].file.path().string()}, {"\n", "; "}}, &message);
+    }
+    return supervisor::WithPublicReason(
+        {flag == "--check" ? absl::StatusCode::kFailedPrecondition : absl::StatusCode::kUnknown,
+         absl::StrCat(flag, " failed: ", text::Printable(message))},
+        flag + " failed; the log of `stele render` has its output");
   }
-  return {flag == "--check" ? absl::StatusCode::kFailedPrecondition : absl::StatusCode::kUnknown,
-          absl::StrCat(flag, " failed: ", text::Printable(message))};
+  return absl::OkStatus();
 }
 
 absl::Status Renderer::Write(const text::Strings& contents, std::int64_t revision) const {
@@ -98,8 +112,12 @@ absl::Status Renderer::Write(const text::Strings& contents, std::int64_t revisio
     if (!targets_[i].file.Holds(contents[i])) changed.push_back(i);
   }
   if (changed.empty()) return absl::OkStatus();
-  const bool checks_staged = UsesArguments(hooks_.check);
-  const bool checks_in_place = !hooks_.check.empty() && !checks_staged;
+  text::Strings of_staged;
+  text::Strings in_place;
+  for (const std::string& check : hooks_.checks) {
+    (UsesArguments(check) ? of_staged : in_place).push_back(check);
+  }
+  const bool checks_in_place = !in_place.empty();
   text::Strings staged;
   const absl::Cleanup remove_staged = [&staged] {
     std::error_code ignored;
@@ -107,17 +125,17 @@ absl::Status Renderer::Write(const text::Strings& contents, std::int64_t revisio
   };
   for (std::size_t i = 0; i < targets_.size(); ++i) {
     STELE_TRY_ASSIGN(const std::filesystem::path path,
-                     targets_[i].file.Stage(contents[i], checks_staged));
+                     targets_[i].file.Stage(contents[i], !of_staged.empty()));
     staged.push_back(path.string());
   }
-  absl::Status status = checks_staged ? RunHook("--check", hooks_.check, staged) : absl::OkStatus();
+  absl::Status status = RunHooks("--check", of_staged, staged);
   if (status.ok() && !checks_in_place) status = MarkReloadDue();
   for (const std::size_t i : changed) {
     if (status.ok() && checks_in_place) status = targets_[i].file.SavePrevious();
     if (status.ok()) status = targets_[i].file.Install(staged[i], contents[i]);
   }
   if (status.ok() && checks_in_place) {
-    status = RunHook("--check", hooks_.check, Paths());
+    status = RunHooks("--check", in_place, Paths());
     if (status.ok()) status = MarkReloadDue();
   }
   if (!status.ok()) {
@@ -133,7 +151,7 @@ absl::Status Renderer::Write(const text::Strings& contents, std::int64_t revisio
 }
 
 absl::Status Renderer::MarkReloadDue() const {
-  return hooks_.reload.empty() ? absl::OkStatus() : targets_[0].file.MarkReloadDue();
+  return hooks_.reloads.empty() ? absl::OkStatus() : targets_[0].file.MarkReloadDue();
 }
 
 absl::Status Renderer::RestorePrevious() const {
@@ -149,11 +167,11 @@ text::Strings Renderer::Paths() const {
 }
 
 absl::Status Renderer::Reload() const {
-  if (hooks_.reload.empty() ||
+  if (hooks_.reloads.empty() ||
       std::ranges::none_of(targets_, &OutputFile::IsReloadDue, &Target::file)) {
     return absl::OkStatus();
   }
-  absl::Status status = RunHook("--reload", hooks_.reload, Paths());
+  absl::Status status = RunHooks("--reload", hooks_.reloads, Paths());
   if (!status.ok()) return status;
   for (const Target& target : targets_) target.file.ClearReloadDue();
   return status;

@@ -16,8 +16,9 @@ struct Target {
 };
 
 struct Hooks {
-  std::string check;
-  std::string reload;
+  // Each runs in turn, up to the first failure.
+  text::Strings checks;
+  text::Strings reloads;
   absl::Duration timeout = absl::Seconds(30);
 };
 
@@ -29,7 +30,8 @@ class Renderer {
   Renderer(std::vector<Target> targets, Hooks hooks)
       : targets_(std::move(targets)), hooks_(std::move(hooks)) {}
 
-  // What {{config_id}} prints. It changes with the keys and with the content of the files.
+  // What {{config_id}} prints. It changes with the templates, the revisions of the keys and the
+  // instances of the services. No value of a key goes into it, so it may be published.
   std::string ConfigIdOf(const Snapshot& snapshot) const;
   // Fails if any template does.
   absl::StatusOr<text::Strings> Render(const Snapshot& snapshot) const;
@@ -41,8 +43,8 @@ class Renderer {
   bool HasMoved() const;
 
  private:
-  absl::Status RunHook(const std::string& flag, const std::string& command,
-                       const text::Strings& files) const;
+  absl::Status RunHooks(const std::string& flag, const text::Strings& commands,
+                        const text::Strings& files) const;
   absl::Status Write(const text::Strings& contents, std::int64_t revision) const;
   absl::Status MarkReloadDue() const;
   absl::Status RestorePrevious() const;

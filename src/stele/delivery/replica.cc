@@ -4,14 +4,13 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
 #include "src/base/status_macros.h"
 #include "src/client/boot_time.h"
 #include "src/command/grants.h"
+#include "src/raft/check.h"
 #include "src/stele/delivery/presence.h"
 #include "src/stele/delivery/rollout_store.h"
 #include "src/stele/supervisor/queue_claim.h"
-#include "src/stele/values/secrets.h"
 
 namespace stele::delivery {
 namespace {
@@ -22,21 +21,6 @@ constexpr absl::Duration kReplicaTtl = absl::Seconds(10);
 std::string NewReplicaId() {
   return absl::StrCat(supervisor::HostName(), "-",
                       absl::Hex(std::random_device()(), absl::kZeroPad8));
-}
-
-// A failed check may quote the configuration, and its words end up in the log of `apply --wait`.
-Condition WithoutSecrets(Condition condition, const Configuration& running) {
-  if (condition.reason.empty()) return condition;
-  const text::StringMap& keys = *running.keys;
-  text::StringMap masks;
-  for (const auto& [name, value] : keys) {
-    if (values::IsSecretKey(name)) masks[value] = values::kMask;
-    for (const std::string& paired : values::SecretsNamedBy(name, value)) {
-      if (keys.contains(paired)) masks[keys.at(paired)] = values::kMask;
-    }
-  }
-  condition.reason = values::MaskText(absl::StrReplaceAll(condition.reason, masks));
-  return condition;
 }
 
 }  // namespace
@@ -101,7 +85,7 @@ absl::StatusOr<Snapshot> Replica::Start() {
   record_.Want(true);
   while (record_.facts().state == supervisor::ClaimState::kPending) {
     if (supervisor::IsStopSignal(wakeups_.Wait(absl::Seconds(1)))) {
-      return cli::Failure(cli::kExitInterrupted, "interrupted while waiting for the store");
+      return cli::Failure(cli::kExitInterrupted, "");
     }
   }
   if (!record_.failure().ok()) {
@@ -140,19 +124,44 @@ absl::Status Replica::AddServices(const std::string& domain, const std::set<std:
   return absl::OkStatus();
 }
 
+absl::Status Replica::FindKeys(Configuration& good, const Configuration& latest) {
+  if (good.is_copy) good_ = good;
+  for (const Configuration* const known : {&latest, &std::as_const(running_)}) {
+    if (known->digest == good.digest) good_ = *known;
+  }
+  absl::Status status;
+  if (good_.digest != good.digest) {
+    const auto found = RecoverKeys(feed_->caller(), options_.prefix, good, newest_);
+    status = found.status();
+    if (found.ok()) good_ = *found;
+  }
+  good.is_lost = !status.ok() || good_.is_lost;
+  if (good.is_lost) return status;
+  STELE_CHECK(good_.keys != nullptr);
+  good.keys = good_.keys;
+  good.layers = good_.layers;
+  good.last_put = good_.last_put;
+  good.read_at = good_.read_at;
+  return status;
+}
+
 absl::Status Replica::Take(Snapshot snapshot) {
   newest_ = std::move(snapshot);
   STELE_TRY_ASSIGN(RolloutView view, DecodeRollout(options_.rollout, newest_.rollout));
   view.cluster_id = newest_.cluster_id;
+  const Configuration latest = ConfigurationOf(newest_, view.GoodOf(group_));
+  if (!view.GoodOf(group_).digest.empty()) {
+    const absl::Status found = FindKeys(view.good.at(group_), latest);
+    // A replica that runs already tries again with the next snapshot.
+    if (running_.digest.empty()) STELE_TRY(found);
+  }
   const Configuration good = view.GoodOf(group_);
-  absl::Status unusable = options_.RefuseEmpty(newest_);
-  unusable.Update(CheckCopySize(newest_.keys));
+  const absl::Status unusable = options_.RefuseEmpty(newest_);
   const bool is_foreign = view.IsForeign(good) && good.digest != running_.digest;
-  if (!unusable.ok() && (good.digest.empty() || is_foreign)) return unusable;
+  if (!unusable.ok() && (good.digest.empty() || good.is_lost || is_foreign)) return unusable;
   if (std::exchange(unusable_, unusable) != unusable && !unusable.ok()) {
     Log(absl::StrCat("keeping the last good configuration: ", unusable.message()));
   }
-  const Configuration latest = ConfigurationOf(newest_, good);
   unusable_digest_ = latest.digest;
   if (const Configuration& next = unusable.ok() ? latest : good; next.digest != latest_.digest) {
     latest_ = next;
@@ -164,7 +173,7 @@ absl::Status Replica::Take(Snapshot snapshot) {
 
 bool Replica::Decide(const Condition& condition) {
   const ReplicaDecisions::Orders orders =
-      decisions_.Step(view_, latest_, WithoutSecrets(condition, running_), client::BootTime());
+      decisions_.Step(view_, latest_, condition, client::BootTime());
   if (!orders.note.empty()) Log(orders.note);
   ReplicaRecord record = decisions_.Record();
   record.prefixes = options_.prefix;
@@ -189,7 +198,8 @@ bool Replica::Decide(const Condition& condition) {
 }
 
 Snapshot Replica::Current() const {
-  return {running_.revision, *running_.keys, newest_.services, newest_.queue_keys, running_.layers};
+  return {running_.revision,  *running_.keys,  newest_.services,
+          newest_.queue_keys, running_.layers, running_.last_put};
 }
 
 void Replica::NoteProblem(const absl::Status& status) {

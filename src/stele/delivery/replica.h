@@ -29,6 +29,9 @@ class Replica {
   // to. Returns the next one to deliver, if there is one.
   std::optional<Snapshot> Step(const Condition& condition);
 
+  // As Feed::is_refused.
+  bool is_behind() const { return feed_->is_refused(); }
+
   // Also follows these services of the domain from now on; "" is all. `snapshot` gets their
   // instances. After a failure, nothing has changed.
   absl::Status AddServices(const std::string& domain, const std::set<std::string>& services,
@@ -36,6 +39,8 @@ class Replica {
 
  private:
   absl::Status Take(Snapshot snapshot);
+  // Gives the record of the good configuration its keys, or marks it as lost.
+  absl::Status FindKeys(Configuration& good, const Configuration& latest);
   // Returns whether the configuration to run has changed.
   bool Decide(const Condition& condition);
   void JoinRoster();
@@ -57,6 +62,7 @@ class Replica {
   RolloutView view_;
   Configuration latest_;
   Configuration running_;
+  Configuration good_;     // as FindKeys last found it
   absl::Status unusable_;  // why the newest keys are not `latest_`
   std::string unusable_digest_;
   absl::Duration next_write_at_;

@@ -66,7 +66,7 @@ ReplicaDecisions::Orders ReplicaDecisions::Step(const RolloutView& view,
     good.is_expired = true;
     orders.good = std::exchange(good, {});
   }
-  if (good.cluster_id == view.cluster_id) saved_for_ = view.cluster_id;
+  if (good.cluster_id == view.cluster_id && !good.is_copy) saved_for_ = view.cluster_id;
   condition_ = condition;
   if (running_.digest == good.digest) running_.revision = good.revision;
   if (now >= skipped_until_) skipped_.reset();
@@ -76,6 +76,9 @@ ReplicaDecisions::Orders ReplicaDecisions::Step(const RolloutView& view,
   RetryRejected(view, now, state);
   const bool is_rejected = state.RejectionOf(group_) != nullptr;
   const bool is_healthy = condition_.health == Health::kHealthy;
+  if (is_rejected && good.is_lost && !skipped_) {
+    skipped_ = {id_, group_, good.digest, good.revision, "its keys are no longer in the history"};
+  }
   if (good.digest.empty() && is_healthy && !(is_rejected && running_.digest == latest.digest)) {
     orders.good = running_;
   }
@@ -101,7 +104,8 @@ ReplicaRecord ReplicaDecisions::Record() const {
           .skipped = skipped_};
 }
 
-// A copy that is not in use may be long out of date, and name a database that has moved.
+// A good configuration that is not in use may be long out of date, and name a database that has
+// moved.
 void ReplicaDecisions::Begin(const RolloutView& view, const Configuration& latest, Orders& orders) {
   const Configuration good = view.GoodOf(group_);
   if (good.digest.empty()) return Run(latest, orders);
@@ -112,9 +116,9 @@ void ReplicaDecisions::Begin(const RolloutView& view, const Configuration& lates
     return each.second.group == group_ && each.second.digest != latest.digest;
   });
   const bool is_in_use = (is_in_doubt || is_another_behind) && !view.IsForeign(good);
-  if (is_in_use || latest.digest == good.digest) return Run(good, orders);
-  unused_copy_ = good.saved_revision;
-  Run(latest, orders);
+  const bool is_current = is_in_use || latest.digest == good.digest;
+  if (!is_current) unused_copy_ = good.saved_revision;
+  Run(is_current && !good.is_lost ? good : latest, orders);
 }
 
 void ReplicaDecisions::Run(const Configuration& configuration, Orders& orders) {
@@ -183,7 +187,7 @@ void ReplicaDecisions::UseTurn(const RolloutView& view, const Configuration& tar
                                RolloutState& state, Orders& orders) {
   if (condition_.health == Health::kStarting) return;
   const bool is_behind = !target.digest.empty() && target.digest != running_.digest &&
-                         !IsAttemptAt(skipped_, target.digest);
+                         !target.is_lost && !IsAttemptAt(skipped_, target.digest);
   if (!state.turn) {
     if (is_behind && view.replicas.contains(id_)) {
       state.turn = {id_, group_, target.digest, target.revision};
@@ -199,7 +203,9 @@ void ReplicaDecisions::UseTurn(const RolloutView& view, const Configuration& tar
   used_turn_ = view.state_revision;
   fallback_ = running_;
   was_healthy_ = condition_.health == Health::kHealthy;
-  Run({target.digest, state.turn->revision, target.keys, target.layers}, orders);
+  Run({target.digest, state.turn->revision, target.keys, target.layers, target.last_put,
+       target.read_at},
+      orders);
 }
 
 bool ReplicaDecisions::HaveOthersTaken(const RolloutView& view, const std::string& digest) const {

@@ -24,11 +24,15 @@ struct Configuration {
   std::string digest = {};    // empty: there is none
   std::int64_t revision = 0;  // for people
   std::shared_ptr<const text::StringMap> keys = {};
-  Layers layers = {};  // not in the digest, which must be the same as in release 0.4.0
-  // The rest describes a copy in the store.
+  Layers layers = {};         // not in the digest, which must be the same as in release 0.4.0
+  std::int64_t last_put = 0;  // as in Snapshot
+  std::int64_t read_at = 0;   // a revision at which the store had these keys
+  // The rest describes the record of a good configuration, which has no values.
   std::uint64_t cluster_id = 0;  // that saved it; 0 before release 0.6.0
   std::int64_t saved_revision = 0;
   bool is_expired = false;  // a replica has started while it was not in use
+  bool is_lost = false;     // neither this replica nor the store's history has its keys
+  bool is_copy = false;     // the record is from release 0.7.0 or earlier, and has the values
 };
 
 // A replica's attempt at a configuration. A group is the replicas that have the same prefixes.

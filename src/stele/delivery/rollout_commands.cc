@@ -12,6 +12,7 @@
 #include "src/command/own_connection.h"
 #include "src/command/own_grants.h"
 #include "src/command/result.h"
+#include "src/command/typed_flags.h"
 #include "src/stele/delivery/commands.h"
 #include "src/stele/delivery/rollout_store.h"
 #include "src/stele/delivery/rollout_survey.h"
@@ -94,7 +95,7 @@ class RolloutWait {
                             "the keys were changed again before the rollout ended; see `stele "
                             "rollout status`");
       }
-      const std::string line = report.Headline(awaited.hides_reasons);
+      const std::string line = report.Headline();
       if (std::exchange(seen.line, line) != line) cli::Tell(line + "\n");
       is_over &= report.result.has_value();
       if (failed == nullptr && report.result && !report.result->ok()) failed = &report;
@@ -116,6 +117,7 @@ class RolloutWait {
 class RolloutStatusCommand {
  public:
   void Register(cli::FlagSet& flags) {
+    flags_ = &flags;
     flags.Add("wait", &waits_, "Wait for the end of the rollout, and exit with 1 if it fails");
     flags.AddDuration("wait-timeout", &wait_.timeout, "How long --wait waits");
   }
@@ -126,7 +128,10 @@ class RolloutStatusCommand {
       return cli::Failure(cli::kExitBadArguments, "name one rollout at most");
     }
     const std::string name = arguments.empty() ? "" : arguments[0];
-    if (!waits_) return Print(session, caller, name);
+    if (!waits_) {
+      STELE_TRY(cli::RefuseFlags(*flags_, {"wait-timeout"}, "needs --wait"));
+      return Print(session, caller, name);
+    }
     absl::Status ended = AwaitRollouts(caller, {name, "", wait_.timeout});
     if (session.format() == cli::Format::kJson) ended.Update(Print(session, caller, name));
     return ended;
@@ -167,6 +172,7 @@ class RolloutStatusCommand {
     return cli::PrintListing(session, rows, json);
   }
 
+  const cli::FlagSet* flags_ = nullptr;
   bool waits_ = false;
   history::AwaitedRollouts wait_;
 };

@@ -5,13 +5,18 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "src/base/sha256.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/json_fields.h"
 #include "src/base/text/printable.h"
+#include "src/client/resumption.h"
 #include "src/client/txn_builder.h"
+#include "src/client/watcher.h"
 #include "src/command/exit_status.h"
+#include "src/raft/check.h"
 
 namespace stele::delivery {
 
@@ -42,12 +47,30 @@ void Fields(Visitor& field, ReplicaRecord& record) {
   field("origin", record.origin);
 }
 
+struct GoodRecord {
+  std::string digest;
+  std::int64_t revision = 0;
+  std::int64_t read_at = 0;
+  std::string cluster_id;  // as text, because many readers of JSON round large numbers
+  bool expired = false;
+};
+
+template <typename Visitor>
+void Fields(Visitor& field, GoodRecord& record) {
+  field("digest", record.digest);
+  field("revision", record.revision);
+  field("read_at", record.read_at);
+  field("cluster_id", record.cluster_id);
+  field("expired", record.expired);
+}
+
 namespace {
 
 constexpr char kStateName[] = "state";
 constexpr char kReplicasFolder[] = "replicas/";
 constexpr char kRosterFolder[] = "roster/";
-// History and the console mask what is in a folder of this name.
+constexpr char kGoodFolder[] = "good/";
+// Up to release 0.7.0, the good configuration was saved here with its values.
 constexpr char kCopiesFolder[] = "secrets/";
 
 std::string DigestOf(const text::Strings& words) {
@@ -60,20 +83,6 @@ Configuration WithDigest(text::StringMap keys, const Layers& layers, std::int64_
   text::Strings words;
   for (const auto& [name, value] : keys) words.insert(words.end(), {name, value});
   return {DigestOf(words), revision, std::make_shared<text::StringMap>(std::move(keys)), layers};
-}
-
-// Names and values may be any bytes, so this is not JSON.
-etcdserverpb::RangeResponse CopyOf(const text::StringMap& keys, const Layers& layers,
-                                   std::int64_t revision) {
-  etcdserverpb::RangeResponse copy;
-  copy.mutable_header()->set_revision(revision);
-  for (const auto& [name, value] : keys) {
-    mvccpb::KeyValue& kv = *copy.add_kvs();
-    kv.set_key(name);
-    kv.set_value(value);
-    if (layers.contains(name)) kv.set_version(layers.at(name));
-  }
-  return copy;
 }
 
 bool DecodeCopy(const stele::Entry& entry, Configuration& configuration) {
@@ -89,6 +98,8 @@ bool DecodeCopy(const stele::Entry& entry, Configuration& configuration) {
   configuration.cluster_id = copy.header().cluster_id();
   configuration.saved_revision = entry.mod_revision;
   configuration.is_expired = copy.more();
+  configuration.last_put = configuration.read_at = configuration.revision;
+  configuration.is_copy = true;
   return true;
 }
 
@@ -96,6 +107,27 @@ template <typename Record>
 bool DecodeJson(const std::string& value, Record& record) {
   return text::FromJson(text::Json::parse(value, nullptr, /*allow_exceptions=*/false), record)
       .empty();
+}
+
+bool DecodeGood(const stele::Entry& entry, Configuration& configuration) {
+  GoodRecord record;
+  if (!DecodeJson(entry.value.value_or(""), record)) return false;
+  configuration = {.digest = record.digest,
+                   .revision = record.revision,
+                   .read_at = record.read_at,
+                   .saved_revision = entry.mod_revision,
+                   .is_expired = record.expired};
+  return absl::SimpleAtoi(record.cluster_id, &configuration.cluster_id);
+}
+
+// The oldest revision that can be read, if `revision` is older. Otherwise 0. A watch also tells
+// that with etcd.
+std::int64_t CompactionAfter(const client::Caller& caller, const std::string& prefix,
+                             std::int64_t revision) {
+  client::Watcher watcher(*caller.client,
+                          client::WatchOf(client::KeyRange::Prefix(prefix), revision));
+  const auto response = watcher.Next(absl::Now() + absl::Seconds(2));
+  return response.ok() ? response->compact_revision() : 0;
 }
 
 }  // namespace
@@ -124,16 +156,36 @@ std::string RosterKey(const std::string& name, const std::string& id) {
 std::string GroupOf(const text::Strings& prefixes) { return DigestOf(prefixes); }
 
 Configuration ConfigurationOf(const Snapshot& snapshot, const Configuration& good) {
-  const Configuration latest =
+  Configuration latest =
       WithDigest(snapshot.keys, snapshot.layers,
                  snapshot.last_put > good.revision ? snapshot.last_put : snapshot.revision);
-  return latest.digest == good.digest ? good : latest;
+  latest.last_put = snapshot.last_put;
+  latest.read_at = snapshot.revision;
+  if (latest.digest == good.digest) latest.revision = good.revision;
+  return latest;
 }
 
-absl::Status CheckCopySize(const text::StringMap& keys) {
-  if (CopyOf(keys, {}, 0).ByteSizeLong() <= std::size_t{1} << 20U) return absl::OkStatus();
-  return absl::ResourceExhaustedError(
-      "the keys have more than 1 MiB, which is too much for --rollout; use a longer prefix");
+absl::StatusOr<Configuration> RecoverKeys(const client::Caller& caller,
+                                          const text::Strings& prefixes, Configuration good,
+                                          const Snapshot& latest) {
+  STELE_CHECK(!prefixes.empty());
+  const auto is_at = [&](std::int64_t revision) -> absl::StatusOr<bool> {
+    if (revision <= 0) return false;
+    const absl::StatusOr<Snapshot> past = ReadKeys(caller, prefixes, revision);
+    if (client::IsOutage(past.status())) return past.status();
+    if (!past.ok()) return false;
+    const Configuration found = ConfigurationOf(*past, good);
+    if (found.digest == good.digest) good = found;
+    return found.digest == good.digest;
+  };
+  // The keys may have stayed the same long after they were saved, and so outlived a compaction.
+  for (const std::int64_t revision : {latest.last_put - 1, good.read_at}) {
+    STELE_TRY_ASSIGN(const bool is_found, is_at(revision));
+    if (is_found) return good;
+  }
+  STELE_TRY_ASSIGN(const bool is_found, is_at(CompactionAfter(caller, prefixes[0], good.read_at)));
+  good.is_lost = !is_found;
+  return good;
 }
 
 std::string EncodeReplica(const ReplicaRecord& record) {
@@ -155,7 +207,10 @@ absl::StatusOr<RolloutView> DecodeRollout(const std::string& name, const stele::
     } else if (absl::ConsumePrefix(&rest, kRosterFolder)) {
       is_valid = DecodeJson(*entry.value, view.roster[std::string(rest)]);
       view.roster[std::string(rest)].joined_revision = entry.mod_revision;
+    } else if (absl::ConsumePrefix(&rest, kGoodFolder)) {
+      is_valid = DecodeGood(entry, view.good[std::string(rest)]);
     } else if (absl::ConsumePrefix(&rest, kCopiesFolder)) {
+      // It comes later in the order of keys, and is the newer one, because each save deletes it.
       is_valid = DecodeCopy(entry, view.good[std::string(rest)]);
     }
     if (!is_valid) {
@@ -173,10 +228,11 @@ absl::Status WriteRollout(const client::Caller& caller, const std::string& name,
   txn.When(client::ModRevisionOf(prefix + kStateName) == view.state_revision)
       .Then(client::PutOf(prefix + kStateName, text::JsonText(text::ToJson(state))));
   if (good) {
-    etcdserverpb::RangeResponse copy = CopyOf(*good->keys, good->layers, good->revision);
-    copy.mutable_header()->set_cluster_id(view.cluster_id);
-    copy.set_more(good->is_expired);
-    txn.Then(client::PutOf(absl::StrCat(prefix, kCopiesFolder, group), copy.SerializeAsString()));
+    const GoodRecord record = {good->digest, good->revision, good->read_at,
+                               absl::StrCat(view.cluster_id), good->is_expired};
+    txn.Then(client::PutOf(absl::StrCat(prefix, kGoodFolder, group),
+                           text::JsonText(text::ToJson(record))))
+        .Then(client::DeleteOf(client::KeyRange::One(absl::StrCat(prefix, kCopiesFolder, group))));
   }
   const auto response = txn.Commit(*caller.client, caller.options);
   if (!response.ok() || response->succeeded()) return response.status();

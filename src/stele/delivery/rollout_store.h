@@ -1,5 +1,5 @@
-// The keys of a rollout, under /stele/rollouts/NAME/: `state`, `replicas/ID`, and `secrets/GROUP`
-// with a copy of the good configuration, which has to outlive compactions.
+// The keys of a rollout, under /stele/rollouts/NAME/: `state`, `replicas/ID`, `roster/ID` and
+// `good/GROUP`. None has a value of the configuration, because other grants apply here.
 #pragma once
 
 #include <string>
@@ -18,8 +18,11 @@ std::string GroupOf(const text::Strings& prefixes);
 
 // The keys of the snapshot. `good` helps to name the revision of a change that only deleted keys.
 Configuration ConfigurationOf(const Snapshot& snapshot, const Configuration& good);
-// Fails if the copy would not fit into one request.
-absl::Status CheckCopySize(const text::StringMap& keys);
+// `good` with its keys from the store's history, or marked as lost. `latest` is the present
+// snapshot. Fails only while the store is away.
+absl::StatusOr<Configuration> RecoverKeys(const client::Caller& caller,
+                                          const text::Strings& prefixes, Configuration good,
+                                          const Snapshot& latest);
 
 std::string EncodeReplica(const ReplicaRecord& record);
 // Ignores the entries of other rollouts. A record that cannot be read is an error.

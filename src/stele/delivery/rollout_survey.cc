@@ -42,7 +42,7 @@ absl::StatusOr<std::set<std::string>> ReadableRollouts(const client::Caller& cal
   return names;
 }
 
-// A grant for all rollouts would show the user the copies of other teams' secrets.
+// A grant for all rollouts would show the user the hosts and prefixes of other teams.
 absl::Status AllRolloutsDenied(const client::Caller& caller) {
   const std::set<std::string> names = ReadableRollouts(caller).value_or(std::set<std::string>());
   if (!names.empty()) {
@@ -58,10 +58,7 @@ absl::Status AllRolloutsDenied(const client::Caller& caller) {
 
 }  // namespace
 
-std::string GroupReport::Headline(bool hides_reason) const {
-  if (hides_reason && result && absl::IsAborted(*result)) {
-    return "Rollout " + text::Printable(name) + ": failed; `stele rollout status` says why";
-  }
+std::string GroupReport::Headline() const {
   if (result && !result->ok()) {
     return text::Printable(absl::StrCat("Rollout ", name, ": ", result->message()));
   }

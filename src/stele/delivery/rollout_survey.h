@@ -23,7 +23,7 @@ struct GroupReport {
   text::Strings lost;  // these are among `replicas`
 
   const char* State() const { return !result ? "rolling" : result->ok() ? "complete" : "failed"; }
-  std::string Headline(bool hides_reason = false) const;
+  std::string Headline() const;
 };
 
 // The groups that have a replica which reads keys under `prefix`. An empty name is all rollouts.

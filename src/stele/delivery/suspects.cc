@@ -14,7 +14,6 @@ bool Suspects::IsNew(const stele::ServiceRecord& record) const {
   return std::find(first, end, record) == end;
 }
 
-// The instances in the present files may still work, so those files would be the better ones.
 bool Suspects::EmptiesAService(const Instances& instances, const Snapshot& snapshot) const {
   std::map<std::string, bool> keeps_one;
   for (const stele::ServiceRecord& record : snapshot.services) {
@@ -26,7 +25,7 @@ bool Suspects::EmptiesAService(const Instances& instances, const Snapshot& snaps
   });
 }
 
-std::vector<Suspects::Instances> Suspects::Tries(const Snapshot& snapshot) const {
+std::vector<Suspects::Instances> Suspects::Tries(const Snapshot& snapshot, bool has_edits) const {
   constexpr std::size_t kSinglesMax = 20;
   Instances known;
   Instances with_new_names;
@@ -54,7 +53,10 @@ std::vector<Suspects::Instances> Suspects::Tries(const Snapshot& snapshot) const
   if (!known.empty()) tries.push_back(known);
   for (const std::string& name : singles) tries.emplace_back(known).insert(name);
   if (with_new_names.size() > 1) tries.emplace_back(known).merge(with_new_names);
-  std::erase_if(tries, [&](const Instances& each) { return EmptiesAService(each, snapshot); });
+  // A bad key or edit in the section of a service would also pass once that section is empty.
+  if (has_edits || snapshot.keys != delivered_keys_) {
+    std::erase_if(tries, [&](const Instances& each) { return EmptiesAService(each, snapshot); });
+  }
   return tries;
 }
 
@@ -68,6 +70,7 @@ Snapshot Suspects::Without(const Instances& instances, Snapshot snapshot) {
 void Suspects::NoteDelivery(const Snapshot& delivered, const Instances& left_out) {
   has_delivered_ = true;
   delivered_ = delivered.services;
+  delivered_keys_ = delivered.keys;
   left_out_ = left_out;
 }
 

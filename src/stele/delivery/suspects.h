@@ -16,7 +16,8 @@ class Suspects {
   using Instances = std::set<std::string>;
 
   // What to leave out after the whole snapshot was refused, in the order in which to try it.
-  std::vector<Instances> Tries(const Snapshot& snapshot) const;
+  // `has_edits` says that the templates differ from those of the last delivery.
+  std::vector<Instances> Tries(const Snapshot& snapshot, bool has_edits) const;
   static Snapshot Without(const Instances& instances, Snapshot snapshot);
   void NoteDelivery(const Snapshot& delivered, const Instances& left_out);
 
@@ -28,6 +29,7 @@ class Suspects {
 
   bool has_delivered_ = false;
   std::vector<stele::ServiceRecord> delivered_;  // sorted by their paths
+  text::StringMap delivered_keys_;
   Instances left_out_;
 };
 

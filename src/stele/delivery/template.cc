@@ -15,6 +15,7 @@
 #include "src/base/text/printable.h"
 #include "src/stele/delivery/expressions.h"
 #include "src/stele/delivery/name_order.h"
+#include "src/stele/supervisor/public_reason.h"
 #include "src/stele/values/json_text.h"
 
 namespace stele::delivery {
@@ -276,7 +277,12 @@ class Rendering {
       problem_.Update(expressions_.Define("services", services_));
     }
     absl::StatusOr<Json> value = expressions_.Evaluate(expression);
-    return value.ok() ? *std::move(value) : Fail(std::string(value.status().message()));
+    if (value.ok()) return *std::move(value);
+    // An expression can put a value into its error.
+    problem_.Update(supervisor::WithPublicReason(
+        TemplateError(file_, line_, std::string(value.status().message())),
+        std::string(TemplateError(file_, line_, "the expression has failed").message())));
+    return false;
   }
 
   // The spellings of other template languages would otherwise be keys that do not exist.

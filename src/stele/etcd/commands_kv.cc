@@ -10,6 +10,7 @@
 #include "src/command/go_text.h"
 #include "src/command/grants.h"
 #include "src/command/terminal.h"
+#include "src/command/typed_flags.h"
 #include "src/stele/etcd/advice.h"
 #include "src/stele/etcd/kv_requests.h"
 #include "src/stele/history/command_parts.h"
@@ -61,6 +62,9 @@ absl::Status Get(const GetFlags& flags, const DecodeFlags& decoding, Session& se
   if (absl::Status refused = session.Refuse(Format::kTable); !refused.ok()) return refused;
   auto request = BuildRange(flags, arguments);
   if (!request.ok()) return request.status();
+  if (arguments.size() > 2 && !IsEtcdctl(session)) {
+    return Failure(kExitBadArguments, "get takes one key, or the start and the end of a range");
+  }
   if (flags.values_only && session.format() != Format::kSimple) {
     return Failure(kExitBadArguments, "print-value-only is only for `--write-out=simple`");
   }
@@ -104,13 +108,14 @@ absl::Status Get(const GetFlags& flags, const DecodeFlags& decoding, Session& se
 
 absl::Status Put(const PutFlags& flags, Session& session, const Arguments& arguments) {
   if (absl::Status refused = session.Refuse(Format::kTable); !refused.ok()) return refused;
+  if (arguments.size() > 2 && !IsEtcdctl(session)) {
+    return Failure(kExitBadArguments,
+                   "put takes a key and one value; put a value with spaces in quotes");
+  }
   auto request = BuildPut(flags, arguments, ReadStandardInput);
   if (!request.ok()) return request.status();
   auto client = session.client();
   if (!client.ok()) return client.status();
-  if (arguments.size() > 2) {
-    Warn("only the first word after the key is stored; put a value with spaces in quotes");
-  }
   auto response = (*client)->Put(*request, session.call_options());
   if (!response.ok()) {
     return KeyFailure(session, response.status(),

@@ -1,11 +1,11 @@
 // lock and elect.
 #include <unistd.h>
 
-#include <algorithm>
 #include <memory>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/base/text/time_text.h"
 #include "src/client/election.h"
 #include "src/command/command.h"
@@ -13,7 +13,9 @@
 #include "src/command/go_text.h"
 #include "src/command/grants.h"
 #include "src/command/interrupt.h"
+#include "src/command/typed_flags.h"
 #include "src/stele/etcd/kv_requests.h"
+#include "src/stele/supervisor/credentials.h"
 #include "src/stele/supervisor/queue_claim.h"
 #include "src/stele/supervisor/supervisor.h"
 
@@ -29,16 +31,16 @@ struct HolderFlags {
     flags = &set;
     set.AddDuration("grace", &grace,
                     "From SIGTERM to SIGKILL when the lease runs out; by default a fifth of --ttl");
-    set.Add("check", &options.precondition,
-            "A URL (http, https, tcp) or command that must pass before and while this one holds");
-    set.Add("program-check", &options.program_check,
-            "The same for the program itself, which starts without it");
+    set.AddRepeated(
+        "check", &options.preconditions,
+        "A URL (http, https, tcp) or command that must pass before and while this one holds");
+    set.AddRepeated("program-check", &options.program_checks,
+                    "The same for the program itself, which starts without it");
     options.Register(set);
-    options.RegisterInput(set);
   }
 
   const FlagSet* flags = nullptr;
-  supervisor::Options options;
+  supervisor::Options options = {.policy = {.role = supervisor::Role::kLock}};
   std::string ttl;
   absl::Duration grace = absl::InfiniteDuration();  // until it is given
   bool listens = false;
@@ -52,15 +54,12 @@ absl::StatusOr<int64_t> HolderTtl(const std::string& text) {
     return *seconds > 0 ? *seconds : kSessionTtlSeconds;
   }
   const absl::StatusOr<absl::Duration> ttl = text::ParseDuration(text);
-  if (ttl.ok() && *ttl >= absl::Seconds(1)) return absl::ToInt64Seconds(*ttl);
+  if (ttl.ok() && *ttl >= absl::Seconds(1) && *ttl % absl::Seconds(1) == absl::ZeroDuration()) {
+    return absl::ToInt64Seconds(*ttl);
+  }
   return Failure(kExitError, absl::StrCat("invalid argument ", Quote(text), " for \"--ttl\" flag: ",
                                           ParseInt(text, 0).status().message(),
-                                          "\nGive seconds, or a duration of at least 1s."));
-}
-
-// As etcdctl is. A script may read both outputs through a terminal, as behind `docker run -t`.
-bool IsSilentUntilHeld(const Session& session) {
-  return &session.behavior() == &server::kUnderEtcdName;
+                                          "\nGive seconds, or a duration of whole seconds."));
 }
 
 // Prints the key that stands for what is held.
@@ -91,24 +90,21 @@ absl::Status HoldTurn(Session& session, HolderFlags flags, const std::string& na
   } else {
     if (absl::Status refused = session.Refuse(Format::kTable); !refused.ok()) return refused;
     supervisor::Wakeups::BlockStopSignals();
-    flags.options.policy.role = supervisor::Role::kHold;
   }
   auto client = session.client();
   if (!client.ok()) return client.status();
   const supervisor::Wakeups wakeups;
   // Without a program, scripts take the first line of output for the sign that they hold the lock.
-  const bool logs_wait = !IsSilentUntilHeld(session) && (has_program || isatty(STDERR_FILENO) == 1);
-  supervisor::QueueClaim claim(**client, {name, value, *ttl, flags.gives_up, logs_wait}, wakeups);
+  // Those for etcdctl may read both outputs through a terminal, as behind `docker run -t`.
+  const bool logs_wait = !IsEtcdctl(session) && (has_program || isatty(STDERR_FILENO) == 1);
+  supervisor::QueueClaim claim(
+      **client,
+      {name, value, *ttl, flags.gives_up, logs_wait, /*refuses_foreign_lock=*/!IsEtcdctl(session)},
+      wakeups);
   const auto prepare = [&]() -> absl::StatusOr<text::Strings> {
     const supervisor::QueueClaim::Turn turn = claim.turn();
     absl::Status printed = has_program ? absl::OkStatus() : PrintHeld(session, **client, turn.key);
     if (!printed.ok()) return printed;
-    if (!turn.foreign_lock.empty()) {
-      Warn(absl::StrCat("another program may hold ", Quote(name), " too: the key ",
-                        Quote(turn.foreign_lock),
-                        " looks like a lock of npm's etcd3 or python3-etcd3, "
-                        "which this command cannot exclude"));
-    }
     return text::Strings{"ETCD_LOCK_KEY=" + turn.key, absl::StrCat("ETCD_LOCK_REV=", turn.revision),
                          absl::StrCat("STELE_FENCING_TOKEN=", turn.fencing_token)};
   };
@@ -143,6 +139,11 @@ absl::Status RunLock(HolderFlags flags, Session& session, const Arguments& argum
     return Failure(kExitBadArguments, "--conflict-exit-code takes 0 to 255, and needs --nonblock");
   }
   flags.options.command.assign(arguments.begin() + 1, arguments.end());
+  if (IsEtcdctl(session)) {
+    supervisor::Policy& policy = flags.options.policy;
+    policy.role = supervisor::Role::kEtcdctlLock;
+    if (!flags.flags->IsGiven("stop-timeout")) policy.stop_timeout = absl::InfiniteDuration();
+  }
   return HoldTurn(session, flags, arguments[0], "",
                   arguments.size() == 1
                       ? "session expired"
@@ -174,24 +175,11 @@ absl::Status Listen(Session& session, const std::string& name) {
   }
 }
 
-// Moves the words behind `--` out of the arguments if they are a program. To etcdctl, the one word
-// in `elect NAME -- WORD` is the proposal, so it is a program only beside a flag that etcdctl
-// lacks.
+// Moves the words behind `--` out of the arguments. To etcdctl, and before the name, `--` only ends
+// the flags.
 Arguments TakeProgram(const Session& session, const HolderFlags& flags, Arguments& arguments) {
   const size_t before = flags.flags->arguments_before_dash().value_or(0);
-  if (before == 0 || before == arguments.size() || flags.listens) return {};
-  FlagSet own;
-  HolderFlags unused;
-  unused.Register(own);
-  const bool has_own_flag =
-      !flags.ttl.empty() || flags.options.policy.repeats ||
-      std::ranges::any_of(own.flags(), [&](const Flag& f) { return flags.flags->IsGiven(f.name); });
-  if (arguments.size() == 2 && !has_own_flag) {
-    if (!IsSilentUntilHeld(session)) {
-      Warn(Quote(arguments[1]) + " is the proposal, as in etcdctl; to run it, add --ttl 10s");
-    }
-    return {};
-  }
+  if (before == 0 || before == arguments.size() || flags.listens || IsEtcdctl(session)) return {};
   Arguments program(arguments.begin() + static_cast<std::ptrdiff_t>(before), arguments.end());
   arguments.resize(before);
   if (before == 1) arguments.push_back(supervisor::HostName());
@@ -212,11 +200,15 @@ absl::Status RunElect(HolderFlags flags, Session& session, Arguments arguments) 
     return Failure(kExitBadArguments, "no proposal argument but -l not set");
   }
   if (listen) {
+    STELE_TRY(RefuseFlags(*flags.flags, {"ttl", "again", "check", "program-check", "grace"},
+                          "is for a candidate; remove it or --listen"));
     absl::Status refused = session.Refuse(Format::kTable);
     return refused.ok() ? Listen(session, arguments[0]) : refused;
   }
   const bool has_program = !flags.options.command.empty();
-  if (flags.ttl.empty()) {
+  // Like etcdctl, a candidate without a program ends if it loses its place in the queue.
+  if (has_program) flags.options.policy.role = supervisor::Role::kElect;
+  if (!flags.flags->IsGiven("ttl")) {
     flags.ttl = absl::StrCat(has_program ? kProgramTtlSeconds : kSessionTtlSeconds);
   }
   return HoldTurn(session, flags, arguments[0], arguments[1],
@@ -227,7 +219,6 @@ absl::Status RunElect(HolderFlags flags, Session& session, Arguments arguments) 
 Runner PrepareLock(FlagSet& set) {
   auto flags = std::make_shared<HolderFlags>();
   flags->ttl = absl::StrCat(kProgramTtlSeconds);
-  flags->options.policy.role = supervisor::Role::kLock;
   set.Add("ttl", &flags->ttl,
           "TTL of the session in seconds; the lock is released when it expires");
   set.Add("nonblock", &flags->gives_up, "Fail instead of waiting if the lock is held");
@@ -241,10 +232,6 @@ Runner PrepareLock(FlagSet& set) {
 
 Runner PrepareElect(FlagSet& set) {
   auto flags = std::make_shared<HolderFlags>();
-  flags->options.policy = {.role = supervisor::Role::kElect,
-                           .stop_timeout = supervisor::kDefaultStopTimeout,
-                           .ends_leftovers = true};
-  flags->options.passes_credentials = false;
   set.Add("listen", &flags->listens, "Observe the election instead of campaigning");
   set.Shorthand('l');
   set.Add("ttl", &flags->ttl, "TTL of the session; by default 10s with a program, otherwise 60s");
@@ -268,13 +255,13 @@ std::vector<Command> LockCommands() {
        "\n"
        "A program's exit code is passed on. If the lease cannot be renewed, the program and all\n"
        "its children get SIGTERM and then SIGKILL before the lock can pass on.\n",
-       PrepareLock},
+       supervisor::WithholdingCredentials(PrepareLock)},
       {"elect", "<name> [proposal] [-- program...]", "Campaigns in an election, or observes it",
        "  stele elect scheduler host-1       waits to be elected, prints its key, leads until "
        "Ctrl-C\n"
        "  stele elect scheduler -l           prints every leader\n"
-       "  stele elect scheduler --ttl 10s --again -- ./scheduler     runs it only while leading\n",
-       PrepareElect},
+       "  stele elect scheduler --again -- ./scheduler     runs it only while leading\n",
+       supervisor::WithholdingCredentials(PrepareElect)},
   };
 }
 

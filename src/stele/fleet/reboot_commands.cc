@@ -19,6 +19,7 @@
 #include "src/fleet/reboot/reboot_lock.h"
 #include "src/stele/fleet/commands.h"
 #include "src/stele/fleet/needed_grants.h"
+#include "src/stele/supervisor/credentials.h"
 #include "src/stele/supervisor/notice.h"
 #include "src/stele/supervisor/supervisor.h"
 
@@ -35,7 +36,8 @@ struct LockFlags {
   Claim claim;
   std::string wait;
   bool keep = false;
-  supervisor::Options program = {.policy = {.role = supervisor::Role::kTask}};
+  supervisor::Options program = {
+      .policy = {.role = supervisor::Role::kTask, .stop_timeout = absl::InfiniteDuration()}};
   std::string time_zone = "UTC";
   FleetLockOptions server;
   Strings members;
@@ -279,7 +281,6 @@ void AddRunFlags(cli::FlagSet& set, LockFlags& flags) {
   AddLockFlags(set, flags);
   set.Add("id", &flags.claim.id, "ID of the holder; the host name if empty");
   set.Add("keep", &flags.keep, "Keep the lock after the command, for a command that reboots");
-  flags.program.RegisterInput(set);
 }
 
 void AddWindowFlags(cli::FlagSet& set, LockFlags& flags) {
@@ -341,7 +342,7 @@ std::vector<cli::Command> LockCommandList() {
        "\n"
        "If the command fails, the lock stays held, so that no other host follows. The command's\n"
        "exit code is passed on.\n",
-       Prepare(AddRunFlags, RunLocked, Signals::kHandled)},
+       supervisor::WithholdingCredentials(Prepare(AddRunFlags, RunLocked, Signals::kHandled))},
       {"reboot-lock serve", "", "Serves the reboot lock by the FleetLock protocol",
        "  stele reboot-lock serve --listen 10.0.0.1:3333\n",
        Prepare(AddServeFlags, Serve, Signals::kHandled)},

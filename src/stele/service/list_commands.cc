@@ -19,6 +19,7 @@
 #include "src/stele/service/command_parts.h"
 #include "src/stele/service/commands.h"
 #include "src/stele/service/service_text.h"
+#include "src/stele/supervisor/credentials.h"
 #include "src/stele/supervisor/notice.h"
 #include "src/stele/supervisor/wakeups.h"
 
@@ -206,12 +207,18 @@ std::string ServiceDifference(const char* sign, const std::vector<ServiceRecord>
 // Thread-safe.
 class OutageNotice {
  public:
+  OutageNotice(const client::Caller& caller, const supervisor::Wakeups& wakeups)
+      : caller_(caller), wakeups_(wakeups) {}
+
   void Note(const absl::Status& status) {
+    if (supervisor::EndIfLockedOut(caller_, status, wakeups_)) return;
     if (is_failing_.exchange(!status.ok()) || status.ok()) return;
     PrintNotice(absl::StrCat("Warning: the list may be out of date, retrying: ", status.message()));
   }
 
  private:
+  const client::Caller caller_;
+  const supervisor::Wakeups& wakeups_;
   std::atomic<bool> is_failing_ = false;
 };
 
@@ -222,7 +229,7 @@ absl::Status WatchReady(cli::Session& session, const Selection& selection,
   if (!read.ok()) return ReadFailure(session, selection, read.status());
   Catalog catalog(selection.domain);
   std::optional<std::vector<ServiceRecord>> shown;
-  OutageNotice outage;
+  OutageNotice outage(selection.caller, wakeups);
   const auto on_changes = [&](const Changes& changes) {
     outage.Note(absl::OkStatus());
     const std::vector<ServiceRecord> records = selection.ReadyAfter(changes, catalog);
@@ -271,7 +278,7 @@ absl::Status WatchStates(cli::Session& session, const Selection& selection,
   absl::StatusOr<ServiceSurvey> survey = selection.Survey(true);
   if (!survey.ok()) return ReadFailure(session, selection, survey.status());
   for (const std::string& warning : WarningsOf(*survey)) PrintNotice("Warning: " + warning);
-  OutageNotice outage;
+  OutageNotice outage(selection.caller, wakeups);
   std::atomic<bool> is_stale = false;
   const auto on_changes = [&](const Changes& /*changes*/) {
     is_stale = true;
@@ -319,7 +326,8 @@ absl::Status Watch(const SelectionFlags& flags, cli::Session& session, const Str
   cli::Interrupt::Block();
   const supervisor::Wakeups wakeups;
   STELE_TRY_ASSIGN(const Selection selection, flags.Parse(session, arguments));
-  return (flags.shows_all() ? WatchStates : WatchReady)(session, selection, wakeups);
+  STELE_TRY((flags.shows_all() ? WatchStates : WatchReady)(session, selection, wakeups));
+  return wakeups.failure();
 }
 
 template <auto kRun>

@@ -7,6 +7,8 @@
 #include "src/stele/service/command_parts.h"
 #include "src/stele/service/commands.h"
 #include "src/stele/service/registration_claim.h"
+#include "src/stele/supervisor/credentials.h"
+#include "src/stele/supervisor/public_reason.h"
 #include "src/stele/supervisor/supervisor.h"
 
 namespace stele::service {
@@ -37,14 +39,16 @@ absl::StatusOr<int64_t> RegistrationTtlSeconds(const std::string& text) {
   // Plain seconds are accepted too, as by `stele lock --ttl`.
   absl::StatusOr<absl::Duration> ttl = ParseTimeSpan(text);
   if (!ttl.ok()) ttl = ParseTimeSpan(text + "s");
-  if (ttl.ok() && *ttl >= absl::Seconds(1)) return absl::ToInt64Seconds(*ttl);
-  return BadUsage("--ttl must be a duration of at least 1s, such as 10s");
+  if (ttl.ok() && *ttl >= absl::Seconds(1) && *ttl % absl::Seconds(1) == absl::ZeroDuration()) {
+    return absl::ToInt64Seconds(*ttl);
+  }
+  return BadUsage("--ttl must be a duration of whole seconds, such as 10s");
 }
 
-absl::Status Confirm(const std::string& check, absl::Duration timeout) {
-  absl::Status status = supervisor::RunCheck(check, {}, timeout);
-  if (status.ok()) return status;
-  return absl::UnknownError(Printable(absl::StrCat("the check failed: ", status.message())));
+// The registration stores the message.
+absl::Status Confirm(const Strings& checks, absl::Duration timeout) {
+  absl::Status status = supervisor::RunChecks(checks, {}, timeout);
+  return status.ok() ? status : absl::UnknownError(supervisor::PublicReasonOf(status));
 }
 
 class RegisterCommand {
@@ -52,14 +56,14 @@ class RegisterCommand {
   void Register(cli::FlagSet& flags) {
     domain_.Register(flags);
     flags.Add("ttl", &ttl_, "How long the record outlives a crash of this process");
-    flags.Add("check", &options_.program_check,
-              "A URL (http, https, tcp) or command; the record exists only while it passes");
+    flags.AddRepeated(
+        "check", &options_.program_checks,
+        "A URL (http, https, tcp) or command; the record exists only while it passes");
     flags.Add("tag", &tags_, "Tags by which lists, templates and DNS can select the instance");
     flags.AddRepeated("meta", &meta_, "NAME=VALUE, for templates and Prometheus; may be repeated");
     flags.Add("weight", &weight_,
               "The instance's share of requests, for SRV records and templates");
     options_.Register(flags);
-    options_.RegisterInput(flags);
   }
 
   absl::Status Run(cli::Session& session, const Strings& arguments) const {
@@ -78,7 +82,7 @@ class RegisterCommand {
                               cli::WithGrantAdvice(status, {cli::KeyGrant::ReadWrite(prefix)}));
     };
     // With a check, the first write comes only after the command has started.
-    const bool has_check = !options.program_check.empty();
+    const bool has_check = !options.program_checks.empty();
     const cli::KeyGrant write = {cli::KeyGrant::Access::kWrite,
                                  client::KeyRange::One(prefix + instance.name)};
     if (has_check && !cli::MissingGrants({client, {absl::Seconds(1)}}, {write}).empty()) {
@@ -96,14 +100,14 @@ class RegisterCommand {
     if (has_check) {
       registration.health = client::ServiceHealth::kStarting;
       registration.confirm =
-          std::bind_front(Confirm, options.program_check, options.timing.timeout);
+          std::bind_front(Confirm, options.program_checks, options.timing.timeout);
     }
     const absl::Status opened = claim.Open(*client, instance, registration);
     if (!opened.ok()) return BadUsage(opened.message());
     const supervisor::Outcome outcome = running.emplace(options, wakeups, &claim).Run();
     claim.Close(FailureOf(outcome));
     if (outcome.cause == supervisor::Cause::kCancelled && !options.command.empty()) {
-      return cli::Failure(cli::kExitInterrupted, "interrupted before the command ran");
+      return cli::Failure(cli::kExitInterrupted, "");
     }
     return outcome.cause == supervisor::Cause::kNotAcquired ? failure(outcome.status)
                                                             : outcome.status;
@@ -132,10 +136,10 @@ class RegisterCommand {
     instance->weight = weight_;
     for (const std::string& item : meta_) {
       const std::size_t sign = item.find('=');
-      if (sign == std::string::npos) {
-        return BadUsage("--meta " + Quoted(item) + " must be NAME=VALUE");
+      if (sign == std::string::npos) return BadUsage("--meta must be NAME=VALUE");
+      if (!instance->meta.emplace(item.substr(0, sign), item.substr(sign + 1)).second) {
+        return BadUsage("--meta gives " + Quoted(item.substr(0, sign)) + " twice; remove one");
       }
-      instance->meta[item.substr(0, sign)] = item.substr(sign + 1);
     }
     return instance;
   }
@@ -166,7 +170,7 @@ std::vector<cli::Command> RegisterCommands() {
        "\n"
        "The command keeps running while the store is away. On SIGTERM the record is removed\n"
        "before the command gets the signal. The command's exit code is passed on.\n",
-       PrepareRegister},
+       supervisor::WithholdingCredentials(PrepareRegister)},
   };
 }
 

@@ -6,6 +6,7 @@
 #include "src/base/service_names.h"
 #include "src/base/status_macros.h"
 #include "src/command/grants.h"
+#include "src/stele/supervisor/credentials.h"
 #include "src/stele/supervisor/notice.h"
 
 namespace stele::service {
@@ -24,7 +25,9 @@ absl::Status RegistrationClaim::Open(client::Client& client,
     is_wanted_ = true;
     state_ = ClaimState::kPending;
   }
-  options.on_attempt = [this](const client::RegistrationAttempt& attempt) { OnAttempt(attempt); };
+  options.on_attempt = [this, &client](const client::RegistrationAttempt& attempt) {
+    OnAttempt(attempt, supervisor::EndIfLockedOut({&client}, attempt.status, wakeups_));
+  };
   STELE_TRY_ASSIGN(registration_,
                    client::ServiceRegistration::Create(client, instance, std::move(options)));
   return absl::OkStatus();
@@ -65,11 +68,11 @@ absl::Status RegistrationClaim::failure() const {
   return refusal_;
 }
 
-void RegistrationClaim::OnAttempt(const client::RegistrationAttempt& attempt) {
+void RegistrationClaim::OnAttempt(const client::RegistrationAttempt& attempt, bool is_locked_out) {
   const bool is_ready = attempt.health == ServiceHealth::kReady;
   const bool is_refused =
       is_ready && !std::exchange(has_tried_, true) && supervisor::IsRefusal(attempt.status);
-  if (!is_refused && failure().ok()) Tell(attempt);
+  if (!is_refused && !is_locked_out && failure().ok()) Tell(attempt);
   const std::lock_guard lock(mutex_);
   if (is_refused) refusal_ = attempt.status;
   if (is_ready != is_wanted_) return;

@@ -36,7 +36,7 @@ class RegistrationClaim final : public supervisor::Claim {
   absl::Status failure() const override;
 
  private:
-  void OnAttempt(const client::RegistrationAttempt& attempt);
+  void OnAttempt(const client::RegistrationAttempt& attempt, bool is_locked_out);
   void Tell(const client::RegistrationAttempt& attempt);
 
   const supervisor::Wakeups& wakeups_;

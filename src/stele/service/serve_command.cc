@@ -16,6 +16,7 @@
 #include "src/stele/service/command_parts.h"
 #include "src/stele/service/commands.h"
 #include "src/stele/service/service_text.h"
+#include "src/stele/supervisor/credentials.h"
 #include "src/stele/supervisor/notice.h"
 #include "src/stele/supervisor/wakeups.h"
 
@@ -88,6 +89,9 @@ class ServeCommand {
   void Register(cli::FlagSet& flags) {
     domain_.Register(flags);
     flags.Add("dns-listen", &dns_listen_, "IP:PORT for DNS, over UDP and TCP; `off` for none");
+    flags.Add("dns-trust", &trusted_,
+              "Networks, as IP/BITS, whose DNS clients count as local although this host is not "
+              "attached to them");
     flags.Add("http-listen", &http_listen_,
               "HOST:PORT for Prometheus's targets and the metrics; `off` for none");
   }
@@ -108,21 +112,22 @@ class ServeCommand {
     STELE_TRY(CheckAccess(caller, prefix));
     if (dns) Log(absl::StrCat("serving DNS for ", catalog.domain(), " on ", dns->address()));
     if (http) Log("serving Prometheus on http://" + http->address().ToString());
+    const supervisor::Wakeups wakeups;
     bool is_failing = false;
     const auto on_changes = [&](const Changes& changes) {
       if (std::exchange(is_failing, false)) Log("following the store again");
       for (const std::string& problem : catalog.Apply(changes)) Log(problem);
     };
     const auto on_error = [&](const absl::Status& status) {
+      if (supervisor::EndIfLockedOut(caller, status, wakeups)) return;
       if (std::exchange(is_failing, true)) return;
       Log(absl::StrCat(catalog.loaded() ? "answering with the last known instances: "
                                         : "waiting for the store: ",
                        status.message()));
     };
-    const supervisor::Wakeups wakeups;
     const auto subscription = FollowPrefix(*caller.client, prefix, on_changes, on_error);
     wakeups.WaitForStop(absl::InfiniteDuration());
-    return absl::OkStatus();
+    return wakeups.failure();
   }
 
  private:
@@ -138,11 +143,9 @@ class ServeCommand {
     if (!status.ok()) {
       return cli::WithMissingGrants(status, brief, {cli::KeyGrant::Read(prefix), reports});
     }
-    if (http_listen_ != kOff && !cli::MissingGrants(brief, {reports}).empty()) {
-      cli::Warn("the metrics have the instances that are not ready only after `" +
-                cli::GrantCommand(reports) + "`");
-    }
-    return status;
+    // Without the reports, the metrics would not show a service that is down.
+    if (http_listen_ == kOff || cli::MissingGrants(brief, {reports}).empty()) return status;
+    return cli::WithGrantAdvice(cli::DeniedError(), {reports});
   }
 
   static absl::Status ListenFailure(const char* flag, const absl::Status& status) {
@@ -151,10 +154,21 @@ class ServeCommand {
   }
 
   absl::StatusOr<std::unique_ptr<DnsServer>> StartDns(const Catalog& catalog) const {
+    if (dns_listen_ == kOff && !trusted_.empty()) return BadUsage("--dns-trust needs --dns-listen");
     if (dns_listen_ == kOff) return nullptr;
-    auto server = DnsServer::Start(
-        catalog,
-        {.listen = dns_listen_, .resolv_conf = "/etc/resolv.conf", .forwards_other_names = false});
+    DnsOptions options = {
+        .listen = dns_listen_, .resolv_conf = "/etc/resolv.conf", .forwards_other_names = false};
+    for (const std::string& text : trusted_) {
+      const std::optional<dns::Interface> network = dns::ParseNetwork(text);
+      if (!network) return BadUsage("--dns-trust takes networks such as 10.0.0.0/8 or fd00::/8");
+      options.trusted_networks.push_back(*network);
+    }
+    options.on_limited = [](const std::string& client) {
+      Log(absl::StrCat("the network of ", client,
+                       " asks for more than 10 kB a second over UDP, and is told to use TCP; if it "
+                       "is yours, add it to --dns-trust"));
+    };
+    auto server = DnsServer::Start(catalog, options);
     if (!server.ok()) return ListenFailure("dns-listen", server.status());
     return server;
   }
@@ -174,6 +188,7 @@ class ServeCommand {
 
   DomainFlag domain_;
   std::string dns_listen_ = "127.0.0.1:2353";
+  Strings trusted_;
   std::string http_listen_ = "127.0.0.1:2354";
 };
 

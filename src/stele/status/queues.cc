@@ -62,7 +62,12 @@ absl::StatusOr<std::set<std::string>> NamesUnder(const client::Caller& caller,
         }
       });
   if (!visible.ok()) return visible.status();
-  if (visible->ranges.empty() && !prefix.empty()) {
+  // An empty list would say that no lock is held.
+  if (visible->ranges.empty() && prefix.empty()) {
+    return absl::PermissionDeniedError(
+        "the user may read no key, and so sees no lock; it needs read on the lock's prefix");
+  }
+  if (visible->ranges.empty()) {
     return cli::WithGrantAdvice(cli::DeniedError(), {cli::KeyGrant::Read(prefix)});
   }
   *is_whole = visible->is_whole;

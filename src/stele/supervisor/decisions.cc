@@ -71,28 +71,26 @@ bool Decisions::WantsClaim(const Facts& facts) const {
 
 void Decisions::TakeSignal(const Facts& facts, Orders& orders) {
   const bool asks_to_stop = facts.signal == SIGTERM || facts.signal == SIGINT;
-  const Role role = policy_.role;
+  const bool is_etcdctl = policy_.role == Role::kEtcdctlLock;
   if (phase_ == Phase::kWaiting || phase_ == Phase::kReleasing) {
     // A standby outlives the reload signal that goes to all replicas.
     is_interrupted_ |=
-        asks_to_stop || facts.is_from_terminal || (role == Role::kLock && facts.signal != SIGWINCH);
+        asks_to_stop || facts.is_from_terminal || (is_etcdctl && facts.signal != SIGWINCH);
     return;
   }
-  run_.had_stop_signal |=
-      asks_to_stop || facts.signal == SIGQUIT || (facts.signal == SIGHUP && IsExclusive());
+  run_.had_stop_signal |= asks_to_stop || facts.signal == SIGQUIT || facts.signal == SIGHUP;
   run_.had_terminal_signal |= facts.is_from_terminal;
   if (!asks_to_stop) {
     if (!facts.is_from_terminal) orders.program_signal = facts.signal;
     return;
   }
   // An interactive program may take Ctrl-C as input and go on. etcdctl never passes SIGINT on.
-  if (facts.signal == SIGINT &&
-      (role == Role::kLock || (role == Role::kExec && facts.is_from_terminal))) {
+  if (facts.signal == SIGINT && facts.tree.state == TreeState::kRunning &&
+      (is_etcdctl || facts.is_from_terminal)) {
     return;
   }
   is_interrupted_ = true;
-  const int signal = role == Role::kExec ? facts.signal : SIGTERM;
-  Stop(Cause::kStopped, facts.is_from_terminal ? 0 : signal);
+  Stop(Cause::kStopped, SIGTERM);
 }
 
 void Decisions::FollowLease(const Facts& facts) {
@@ -131,12 +129,9 @@ void Decisions::WhileWaiting(const Facts& facts, Orders& orders) {
 }
 
 void Decisions::WhileRunning(const Facts& facts, Orders& orders) {
-  if (facts.tree.state != TreeState::kRunning) {
-    // Scripts take a lock in order to start a daemon. One that exits from a trap does not mean to.
-    orders.spares_leftovers = (facts.tree.has_succeeded || !IsExclusive()) &&
-                              !policy_.ends_leftovers && !run_.had_stop_signal;
-    if (IsExclusive()) paused_until_ = facts.now + kPauseForLeftovers;
-    Stop(Cause::kEnded, 0);
+  const bool has_just_ended = facts.tree.state == TreeState::kLeftovers && !run_.awaits_leftovers;
+  if (has_just_ended || facts.tree.state == TreeState::kGone) {
+    TakeEnd(facts, orders);
   } else if (HasFailed(facts.claim)) {
     Stop(Cause::kNotAcquired, SIGTERM);
   } else if (IsExclusive() &&
@@ -145,6 +140,24 @@ void Decisions::WhileRunning(const Facts& facts, Orders& orders) {
   } else if (facts.wants_restart) {
     run_.had_terminal_signal = false;
     Stop(Cause::kRestart, SIGTERM);
+  } else if (run_.awaits_leftovers && facts.now >= paused_until_) {
+    paused_until_ = absl::InfiniteDuration();
+    orders.note = "has left processes running; waiting for them (--end-leftovers would end them)";
+  }
+}
+
+void Decisions::TakeEnd(const Facts& facts, Orders& orders) {
+  paused_until_ = facts.now + kPauseForLeftovers;
+  // A script that exits from a trap does not mean to leave anything running.
+  const bool may_leave =
+      facts.tree.state == TreeState::kLeftovers && !policy_.ends_leftovers && !run_.had_stop_signal;
+  orders.spares_leftovers =
+      may_leave && (policy_.role == Role::kEtcdctlLock || policy_.role == Role::kTask);
+  run_.awaits_leftovers = may_leave && facts.tree.has_succeeded && !orders.spares_leftovers;
+  if (run_.awaits_leftovers) {
+    orders.wake_at = facts.now;
+  } else {
+    Stop(Cause::kEnded, 0);
   }
 }
 
@@ -152,22 +165,23 @@ void Decisions::WhileStopping(const Facts& facts, Orders& orders) {
   if (facts.tree.state == TreeState::kGone) return Finish(run_.cause, facts, orders);
   // Clients must stop coming before the server stops.
   if (policy_.role == Role::kRegister && facts.claim.state != ClaimState::kNone) return;
-  if (run_.cause == Cause::kEnded && IsExclusive() && facts.now < paused_until_ &&
-      !is_interrupted_ && !run_.had_terminal_signal) {
+  if (run_.cause == Cause::kEnded && facts.now < paused_until_ && !is_interrupted_ &&
+      !run_.had_terminal_signal) {
     orders.wake_at = paused_until_;
     return;
   }
   const bool has_ended = facts.tree.state == TreeState::kLeftovers;
-  // Otherwise the program gets the chance to stop its children in its own order.
-  const bool covers_tree = has_ended || run_.cause != Cause::kStopped ||
-                           policy_.role == Role::kExec || policy_.role == Role::kElect;
-  if (has_ended && !run_.is_tree_signaled) run_.due_signal = SIGTERM;
-  if (const int signal = std::exchange(run_.due_signal, 0); signal != 0) {
-    (covers_tree ? orders.tree_signal : orders.program_signal) = signal;
-    run_.is_tree_signaled |= covers_tree;
+  if (has_ended && !run_.is_tree_signaled) {
+    run_.due_signal = SIGTERM;
+    if (run_.cause == Cause::kEnded) orders.note = "has left processes running; ending them";
   }
+  // The program gets the chance to stop its children in its own order.
+  if (const int signal = std::exchange(run_.due_signal, 0); signal != 0) {
+    (has_ended ? orders.tree_signal : orders.program_signal) = signal;
+  }
+  run_.is_tree_signaled |= has_ended;
   if (run_.cause != Cause::kLost) {
-    const bool needs_limit = covers_tree && policy_.stop_timeout == absl::InfiniteDuration();
+    const bool needs_limit = has_ended && policy_.stop_timeout == absl::InfiniteDuration();
     run_.kill_at = std::min(run_.kill_at,
                             facts.now + (needs_limit ? kDefaultStopTimeout : policy_.stop_timeout));
   }
@@ -187,8 +201,8 @@ void Decisions::Stop(Cause cause, int signal) {
 void Decisions::Finish(Cause cause, const Facts& facts, Orders& orders) {
   const bool is_standby = cause == Cause::kNotAcquired && policy_.role == Role::kElect;
   const bool goes_on = policy_.repeats || is_standby || cause == Cause::kRestart;
-  is_last_run_ = !goes_on || facts.claim.state == ClaimState::kRefused || facts.tree.cannot_start ||
-                 run_.had_terminal_signal;
+  is_last_run_ = !goes_on || facts.claim.state == ClaimState::kRefused || facts.tree.cannot_start;
+  is_interrupted_ |= run_.had_terminal_signal;
   paused_until_ = cause == Cause::kRestart ? facts.now : facts.now + kPauseBetweenRuns;
   phase_ = Phase::kReleasing;
   orders.finished = cause;

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "absl/time/time.h"
 #include "src/base/text/strings.h"
@@ -13,34 +14,38 @@
 namespace stele::supervisor {
 
 enum class Role : std::uint8_t {
-  kLock,      // runs while it holds a lock; signals are treated as by etcdctl
-  kElect,     // runs while it leads
-  kHold,      // holds a lock or leads, without a program
-  kRegister,  // has a record while it runs
-  kExec,      // holds nothing
-  kTask,      // holds nothing, is stopped as with kRegister, and outlives the supervisor
+  kLock,         // runs while it holds a lock
+  kElect,        // runs while it leads
+  kRegister,     // has a record while it runs
+  kExec,         // holds nothing
+  kEtcdctlLock,  // as kLock, but treats signals, input and leftover processes as etcdctl does
+  kTask,         // holds nothing, leaves leftover processes alone, and outlives the supervisor
 };
+
+inline constexpr absl::Duration kDefaultStopTimeout = absl::Seconds(10);
 
 struct Policy {
   Role role = Role::kExec;
-  // From a request to stop until SIGKILL.
-  absl::Duration stop_timeout = absl::InfiniteDuration();
+  // From a request to stop until SIGKILL. If it is infinite, leftover processes get the default.
+  absl::Duration stop_timeout = kDefaultStopTimeout;
   // From SIGTERM to SIGKILL when the lease runs out. None: a fifth of the TTL.
   std::optional<absl::Duration> grace = {};
   bool repeats = false;         // only a signal or a refusal ends the supervisor
-  bool ends_leftovers = false;  // also if the program has exited by itself
+  bool ends_leftovers = false;  // also those of a program that has exited with 0
 };
 
 // A claim is a place in a queue, or a service record. kLost and kRefused last until it is given up.
 enum class ClaimState : std::uint8_t { kNone, kPending, kHeld, kLost, kRefused };
-enum class TreeState : std::uint8_t { kGone, kRunning, kLeftovers };
+// kIdle stands in for the program of a claim that has none.
+enum class TreeState : std::uint8_t { kGone, kIdle, kRunning, kLeftovers };
 enum class Health : std::uint8_t { kStarting, kHealthy, kFailing };
 
 inline text::Strings NamesOf(Health /*health*/) { return {"starting", "healthy", "unhealthy"}; }
 
 struct Condition {
   Health health = Health::kStarting;
-  std::string reason = {};  // why it is not healthy, if that is known
+  std::string reason = {};   // why it is not healthy, if that is known; this may be stored
+  std::string details = {};  // the same with the output of the check, only for the log
 
   bool operator==(const Condition&) const = default;
 };
@@ -86,16 +91,14 @@ struct Orders {
   stele::fence::Deadline deadline = {};
   bool starts = false;
   bool is_stopping = false;
-  bool spares_leftovers = false;  // except in a process group that was made for the program
+  bool spares_leftovers = false;
+  std::string_view note = {};  // for the log, after the program's name
   int program_signal = 0;
   int tree_signal = 0;
   std::optional<Cause> finished = {};  // once for each run or wait, when the tree is gone
   bool exits = false;
   absl::Duration wake_at = absl::InfiniteDuration();
 };
-
-// The limit for what is left of a program if the policy has none.
-inline constexpr absl::Duration kDefaultStopTimeout = absl::Seconds(10);
 
 stele::fence::Deadline DeadlineOf(const Policy& policy, const ClaimFacts& claim);
 
@@ -121,19 +124,21 @@ class Decisions {
     bool is_tree_signaled = false;
     bool had_stop_signal = false;
     bool had_terminal_signal = false;
+    bool awaits_leftovers = false;  // the program has succeeded, and they continue its work
     absl::Duration kill_at = absl::InfiniteDuration();
     stele::fence::Deadline deadline = {};
   };
 
   bool IsExclusive() const {
     return policy_.role == Role::kLock || policy_.role == Role::kElect ||
-           policy_.role == Role::kHold;
+           policy_.role == Role::kEtcdctlLock;
   }
   bool WantsClaim(const Facts& facts) const;
   void TakeSignal(const Facts& facts, Orders& orders);
   void FollowLease(const Facts& facts);
   void WhileWaiting(const Facts& facts, Orders& orders);
   void WhileRunning(const Facts& facts, Orders& orders);
+  void TakeEnd(const Facts& facts, Orders& orders);
   void WhileStopping(const Facts& facts, Orders& orders);
   void Stop(Cause cause, int signal);
   void Finish(Cause cause, const Facts& facts, Orders& orders);

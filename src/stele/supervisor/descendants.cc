@@ -100,6 +100,15 @@ std::vector<pid_t> Descendants(const std::set<pid_t>& excluded) {
       [&excluded](pid_t /*entry*/, pid_t pid) { return excluded.contains(pid); });
 }
 
+std::vector<pid_t> Children() {
+  std::vector<pid_t> children;
+  WalkDescendants([&children](pid_t /*entry*/, pid_t pid) {
+    children.push_back(pid);
+    return true;
+  });
+  return children;
+}
+
 OwnDescendants DescendantsAboveKeepers() {
   OwnDescendants found;
   found.processes = WalkDescendants([&found](pid_t entry, pid_t pid) {

@@ -13,6 +13,9 @@ namespace stele::supervisor {
 // those of this process's PID namespace, also if /proc belongs to an outer one.
 std::vector<pid_t> Descendants(const std::set<pid_t>& excluded = {});
 
+// Only those whose parent is this process.
+std::vector<pid_t> Children();
+
 // The name that a keeper gives itself.
 inline constexpr std::string_view kKeeperName = "keeper";
 

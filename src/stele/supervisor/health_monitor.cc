@@ -8,11 +8,11 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "src/base/text/printable.h"
 #include "src/client/boot_time.h"
 #include "src/command/checks/health.h"
 #include "src/command/checks/url_probe.h"
 #include "src/command/system/program.h"
+#include "src/stele/supervisor/public_reason.h"
 
 namespace stele::supervisor {
 namespace {
@@ -28,14 +28,11 @@ std::string ForShell(const std::string& word) {
   return absl::StrCat("'", absl::StrReplaceAll(word, {{"'", "'\\''"}}), "'");
 }
 
-}  // namespace
-
 absl::Status RunCheck(const std::string& check, const text::Strings& variables,
                       absl::Duration timeout) {
-  if (check.empty()) return absl::OkStatus();
   const std::string scheme = SchemeOf(check);
   if (scheme == "tcp") return stele::ProbeUrl("http" + check.substr(3), true, timeout);
-  if (!scheme.empty()) return stele::ProbeUrl(check, false, timeout);
+  if (!scheme.empty()) return stele::ProbeUrl(check, false, timeout, /*redirects_max=*/10);
   // The values go through the shell's input, because all users can read a command line.
   std::string script;
   for (const std::string& variable : variables) {
@@ -45,7 +42,33 @@ absl::Status RunCheck(const std::string& check, const text::Strings& variables,
   // The shell leads a process group. Background jobs in it would pile up with each check.
   script += "code=$?; trap '' TERM; kill -TERM -$$ 2>/dev/null; exit $code\n";
   const absl::Status status = stele::RunProgramOn(script, {"sh"}, timeout).status();
-  return status.ok() ? status : absl::UnknownError(status.message());
+  if (absl::IsUnknown(status))
+    return WithPublicReason(status, "its command has exited with an error");
+  return status;
+}
+
+bool IsValidCheck(const std::string& check) {
+  const std::string scheme = SchemeOf(check);
+  int port = 0;
+  const bool has_port =
+      absl::StrContains(check, ':') && absl::SimpleAtoi(check.substr(check.rfind(':') + 1), &port);
+  const bool is_command =
+      !check.empty() && scheme.empty() && (!has_port || absl::StrContains(check, ' '));
+  return is_command || scheme == "http" || scheme == "https" || (scheme == "tcp" && has_port);
+}
+
+}  // namespace
+
+absl::Status RunChecks(const text::Strings& checks, const text::Strings& variables,
+                       absl::Duration timeout) {
+  constexpr char kStart[] = "the check failed: ";
+  for (const std::string& check : checks) {
+    const absl::Status status = RunCheck(check, variables, timeout);
+    if (status.ok()) continue;
+    return WithPublicReason(absl::UnknownError(absl::StrCat(kStart, status.message())),
+                            kStart + PublicReasonOf(status));
+  }
+  return absl::OkStatus();
 }
 
 void CheckTiming::Register(cli::FlagSet& flags) {
@@ -56,23 +79,15 @@ void CheckTiming::Register(cli::FlagSet& flags) {
                     "How long failures do not count before the first success");
 }
 
-absl::Status CheckTiming::Validate(const std::string& check) const {
+absl::Status CheckTiming::Validate(const text::Strings& checks) const {
   if (std::min(interval, timeout) < absl::Milliseconds(1) || retries < 1) {
     return cli::Failure(cli::kExitBadArguments,
                         "--check-interval, --check-timeout and --check-retries must be above 0");
   }
-  const std::string scheme = SchemeOf(check);
-  int port = 0;
-  const bool has_port =
-      absl::StrContains(check, ':') && absl::SimpleAtoi(check.substr(check.rfind(':') + 1), &port);
-  const bool is_command = scheme.empty() && (!has_port || absl::StrContains(check, ' '));
-  if (is_command || scheme == "http" || scheme == "https" || (scheme == "tcp" && has_port)) {
-    return absl::OkStatus();
-  }
-  return cli::Failure(
-      cli::kExitBadArguments,
-      absl::StrCat("the check ", text::Quoted(check),
-                   " must be http://HOST:PORT/PATH, tcp://HOST:PORT or a shell command"));
+  // The message leaves the check out, because a URL may have a password.
+  if (std::ranges::all_of(checks, IsValidCheck)) return absl::OkStatus();
+  return cli::Failure(cli::kExitBadArguments,
+                      "a check must be http://HOST:PORT/PATH, tcp://HOST:PORT or a shell command");
 }
 
 // The checks of one run of a program.
@@ -84,8 +99,9 @@ struct HealthMonitor::Series {
   absl::Duration replaced_at = stele::kNever;  // the first time since the last success
 };
 
-HealthMonitor::HealthMonitor(std::string check, const CheckTiming& timing, const Wakeups& wakeups)
-    : timing_(timing), wakeups_(wakeups), check_(std::move(check)), thread_([this] { Run(); }) {}
+HealthMonitor::HealthMonitor(text::Strings checks, const CheckTiming& timing,
+                             const Wakeups& wakeups)
+    : timing_(timing), wakeups_(wakeups), checks_(std::move(checks)), thread_([this] { Run(); }) {}
 
 HealthMonitor::~HealthMonitor() {
   {
@@ -113,9 +129,9 @@ void HealthMonitor::Stop() {
   changed_.notify_all();
 }
 
-void HealthMonitor::Replace(const std::string& check) {
+void HealthMonitor::Replace(const text::Strings& checks) {
   const std::lock_guard lock(mutex_);
-  if (std::exchange(check_, check) == check || series_ == nullptr) return;
+  if (std::exchange(checks_, checks) == checks || series_ == nullptr) return;
   series_->replaced_at = std::min(series_->replaced_at, client::BootTime());
 }
 
@@ -134,13 +150,13 @@ void HealthMonitor::Run() {
       changed_.wait_for(lock, absl::ToChronoNanoseconds(std::min(left, absl::Hours(1))));
       continue;
     }
-    const std::string check = check_;
+    const text::Strings checks = checks_;
     lock.unlock();
-    const absl::Status result = RunCheck(check, series->variables, timing_.timeout);
+    const absl::Status result = RunChecks(checks, series->variables, timing_.timeout);
     lock.lock();
     if (series != series_) continue;
     if (result.ok()) {
-      series->replaced_at = check == check_ ? stele::kNever : client::BootTime();
+      series->replaced_at = checks == checks_ ? stele::kNever : client::BootTime();
     } else if (series->replaced_at != stele::kNever &&
                client::BootTime() - series->replaced_at <
                    std::max(timing_.start_period, timing_.retries * timing_.interval)) {
@@ -168,7 +184,7 @@ Condition HealthMonitor::Judge(Series& series, const absl::Status& result) const
   if (health == condition_.health && (health == Health::kHealthy || !condition_.reason.empty())) {
     return condition_;
   }
-  return {health, absl::StrCat("the check failed: ", result.message())};
+  return {health, PublicReasonOf(result), std::string(result.message())};
 }
 
 }  // namespace stele::supervisor

@@ -25,19 +25,20 @@ struct CheckTiming {
 
   // All but the last.
   void Register(cli::FlagSet& flags);
-  // `check` is a URL with http, https or tcp, or a shell command.
-  absl::Status Validate(const std::string& check) const;
+  // Each check is a URL with http, https or tcp, or a shell command.
+  absl::Status Validate(const text::Strings& checks) const;
 };
 
-// Runs a check once. A command gets the variables, which are NAME=value.
-absl::Status RunCheck(const std::string& check, const text::Strings& variables,
-                      absl::Duration timeout);
+// Runs the checks once, up to the first failure, whose public reason has none of its output. A
+// command gets the variables, which are NAME=value.
+absl::Status RunChecks(const text::Strings& checks, const text::Strings& variables,
+                       absl::Duration timeout);
 
 // Thread-safe.
 class HealthMonitor {
  public:
-  // An empty check always passes. Each change notifies `wakeups`, which must outlive the monitor.
-  HealthMonitor(std::string check, const CheckTiming& timing, const Wakeups& wakeups);
+  // All checks must pass. Each change notifies `wakeups`, which must outlive the monitor.
+  HealthMonitor(text::Strings checks, const CheckTiming& timing, const Wakeups& wakeups);
   HealthMonitor(const HealthMonitor&) = delete;
   HealthMonitor& operator=(const HealthMonitor&) = delete;
   ~HealthMonitor();
@@ -45,9 +46,9 @@ class HealthMonitor {
   // Both forget all earlier results. A command gets the variables, which are NAME=value.
   void Start(const text::Strings& variables = {});
   void Stop();
-  // Goes on with another check, and keeps the results so far. Until it first passes, the program
+  // Goes on with other checks, and keeps the results so far. Until they first pass, the program
   // gets the start period, or the time of the retries if that is longer.
-  void Replace(const std::string& check);
+  void Replace(const text::Strings& checks);
 
   Condition condition() const;
 
@@ -61,7 +62,7 @@ class HealthMonitor {
   const Wakeups& wakeups_;
   mutable std::mutex mutex_;  // for the next members
   std::condition_variable changed_;
-  std::string check_;
+  text::Strings checks_;
   std::shared_ptr<Series> series_;
   Condition condition_;
   bool is_closed_ = false;

@@ -11,7 +11,6 @@
 #include "absl/strings/str_cat.h"
 #include "src/base/pki/certificate.h"
 #include "src/base/sha256.h"
-#include "src/stele/supervisor/notice.h"
 
 namespace stele::supervisor {
 namespace {
@@ -31,11 +30,14 @@ sockaddr_un ReportAddress(const std::string& secret) {
 
 }  // namespace
 
-InnerFailures::InnerFailures() : secret_(pki::RandomHex()), socket_(ReportSocket()) {
+absl::Status InnerFailures::Open() {
+  secret_ = pki::RandomHex();
+  socket_ = ReportSocket();
   const sockaddr_un address = ReportAddress(secret_);
-  if (bind(socket_.get(), reinterpret_cast<const sockaddr*>(&address), sizeof(address)) != 0) {
-    Log("cannot open a Unix socket, so the rollout will not see a failure under `elect --again`");
+  if (bind(socket_.get(), reinterpret_cast<const sockaddr*>(&address), sizeof(address)) == 0) {
+    return absl::OkStatus();
   }
+  return absl::UnknownError("cannot open a Unix socket, which --rollout needs; allow AF_UNIX");
 }
 
 std::string InnerFailures::Variable() const { return absl::StrCat(kReportVariable, "=", secret_); }

@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "src/base/descriptor.h"
 
@@ -12,7 +13,8 @@ namespace stele::supervisor {
 // Receives the reports of one run.
 class InnerFailures {
  public:
-  InnerFailures();
+  // Call it once, before the other methods.
+  absl::Status Open();
 
   // NAME=VALUE for the program's environment.
   std::string Variable() const;

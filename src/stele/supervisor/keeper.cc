@@ -66,9 +66,10 @@ class Keeper {
     setsid();
     while (Reap()) {
       TakeOrders();
+      if (spares_leftovers_) break;
       Enforce();
       std::array<pollfd, 2> files = {{{signals.get(), POLLIN, 0}, {socket_, POLLIN, 0}}};
-      const std::int64_t wait = is_killing_ || is_narrowed_ ? 10 : countdown_.WaitMs(BootMs());
+      const std::int64_t wait = is_killing_ ? 10 : countdown_.WaitMs(BootMs());
       poll(files.data(), files.size(), static_cast<int>(wait));
       for (signalfd_siginfo info = {}; read(signals.get(), &info, sizeof(info)) > 0;) {
         if (std::cmp_equal(info.ssi_signo, DeadlineSignal())) {
@@ -88,8 +89,6 @@ class Keeper {
     // The supervisor may have been stopped since its decision.
     report_.is_fenced = countdown_.Advance(BootMs()) != Countdown::Step::kWait;
     if (report_.is_fenced) return false;
-    // NOLINTNEXTLINE(concurrency-mt-unsafe): this process has one thread
-    for (const std::string& name : launch_.withheld) unsetenv(name.c_str());
     const auto child =
         cli::ChildProgram::Start(launch_.command, launch_.variables, launch_.options);
     if (child.ok()) program_ = child->pid();
@@ -109,8 +108,7 @@ class Keeper {
     }
     if (ended < 0) return false;
     if (report_.has_ended != had_ended) Report();
-    report_.has_spared = is_narrowed_ && !SignalGroup(0);
-    return !report_.has_spared;
+    return true;
   }
 
   void TakeOrders() {
@@ -119,9 +117,9 @@ class Keeper {
     ssize_t size = 0;
     while ((size = recv(socket_, &order, sizeof(order), MSG_DONTWAIT)) > 0) {
       countdown_.Move(order.deadline);
-      is_narrowed_ |= order.spares_leftovers;
+      spares_leftovers_ |= order.spares_leftovers;
       is_killing_ |= order.tree_signal == SIGKILL;
-      if (order.program_signal != 0 && !report_.has_ended) Send(program_, order.program_signal);
+      if (order.program_signal != 0) SignalProgram(order.program_signal);
       if (order.tree_signal != 0) SignalTree(order.tree_signal);
     }
     if (size < 0 && errno == EAGAIN) return;
@@ -145,8 +143,12 @@ class Keeper {
     }
   }
 
-  bool SignalGroup(int signal) const {
-    return launch_.options.has_own_group && kill(-program_, signal) == 0;
+  // The orphans of a program that has put itself in the background stand in for it. A request to
+  // stop reaches them with the rest of the tree.
+  void SignalProgram(int signal) {
+    if (!report_.has_ended) return Send(program_, signal);
+    if (signal == SIGTERM) return;
+    for (const pid_t pid : Children()) Send(pid, signal);
   }
 
   // Many programs take a second SIGTERM for a demand to quit at once, so a deadline causes none.
@@ -161,18 +163,15 @@ class Keeper {
 
   // A nested wrapper passes a request to stop on by itself, after it has removed its record.
   void SignalTree(int signal) {
-    OwnDescendants all;
-    if (!is_narrowed_) {
-      all = signal == SIGKILL ? OwnDescendants{Descendants(), {}} : DescendantsAboveKeepers();
-    }
+    const OwnDescendants all =
+        signal == SIGKILL ? OwnDescendants{Descendants(), {}} : DescendantsAboveKeepers();
     for (const pid_t pid : all.keepers) {
       if (is_overdue_) kill(pid, DeadlineSignal());
       signaled_.insert(pid);
     }
     for (const pid_t pid : all.processes) Send(pid, signal);
     signaled_.insert(all.processes.begin(), all.processes.end());
-    if (all.processes.empty() && all.keepers.empty() && !SignalGroup(signal) &&
-        !report_.has_ended) {
+    if (all.processes.empty() && all.keepers.empty() && !report_.has_ended) {
       Send(program_, signal);
     }
   }
@@ -196,7 +195,7 @@ class Keeper {
   std::set<pid_t> terminated_;  // these have had SIGTERM
   bool is_overdue_ = false;     // its own deadline or that of an outer keeper has come
   bool is_killing_ = false;
-  bool is_narrowed_ = false;  // to the program's own process group, if it has one
+  bool spares_leftovers_ = false;
 };
 
 }  // namespace

@@ -15,7 +15,6 @@ namespace stele::supervisor {
 struct Launch {
   text::Strings command;
   text::Strings variables = {};  // NAME=value
-  text::Strings withheld = {};   // the names of variables that the program does not inherit
   cli::ChildOptions options = {};
   stele::fence::Deadline deadline = {};
   absl::Duration orphan_timeout = {};  // from the supervisor's death to SIGKILL
@@ -34,7 +33,6 @@ struct KeeperReport {
   bool has_ended = false;  // the program itself
   int wait_status = 0;
   bool is_fenced = false;
-  bool has_spared = false;
   bool is_last = false;  // nothing is left to keep
   std::array<char, 512> start_error = {};
 };

@@ -72,7 +72,7 @@ TreeFacts ProcessTree::Poll() {
     size = recv(socket_.get(), &report_, sizeof(report_), MSG_DONTWAIT);
   }
   TreeState state = report_.has_ended ? TreeState::kLeftovers : TreeState::kRunning;
-  if (report_.is_last || (keeper_ == 0 && !is_idling_)) state = TreeState::kGone;
+  if (report_.is_last || keeper_ == 0) state = is_idling_ ? TreeState::kIdle : TreeState::kGone;
   if (is_keeper_killed_) {
     if (!report_.has_ended) report_.wait_status = SIGKILL;
     for (const pid_t pid : Descendants(unrelated_)) {

@@ -24,7 +24,6 @@ class ProcessTree {
 
   // How the program has ended, with the exit code that a shell would give.
   absl::Status Result() const;
-  bool has_spared() const { return report_.has_spared; }
 
  private:
   Descriptor socket_;

@@ -44,13 +44,17 @@ std::string DescribeHolder(client::Client& client, const std::string& name) {
 
 // A lock of npm's etcd3 is one key with a lease, and so is one of python3-etcd3, under /locks/.
 // Each key is read by itself, because the user may lack the permission for either.
-std::string FindForeignLock(client::Client& client, const std::string& name) {
+absl::Status RefuseForeignLock(client::Client& client, const std::string& name) {
   for (const std::string& key : {name, "/locks/" + name}) {
     const auto found = client.Range(
         client::GetOf(client::KeyRange::One(key), {.serializable = true}), {absl::Seconds(1)});
-    if (found.ok() && !found->kvs().empty() && found->kvs(0).lease() != 0) return key;
+    if (!found.ok() || found->kvs().empty() || found->kvs(0).lease() == 0) continue;
+    return absl::InvalidArgumentError(absl::StrCat(
+        "the key ", text::Quoted(key),
+        " looks like a lock of npm's etcd3 or python3-etcd3, which this command "
+        "cannot exclude; let all holders use the same client, or choose another name"));
   }
-  return "";
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -129,10 +133,10 @@ absl::Status QueueClaim::Hold() {
   }
   STELE_TRY(is_first.status());
   if (!*is_first) STELE_TRY(place.WaitForTurn(absl::InfiniteFuture()));
-  const std::string foreign_lock = FindForeignLock(client_, options_.name);
+  if (options_.refuses_foreign_lock) STELE_TRY(RefuseForeignLock(client_, options_.name));
   {
     const std::lock_guard lock(mutex_);
-    turn_ = {place.key(), place.turn_revision(), place.create_revision(), foreign_lock};
+    turn_ = {place.key(), place.turn_revision(), place.create_revision()};
     state_ = ClaimState::kHeld;
   }
   wakeups_.Notify();

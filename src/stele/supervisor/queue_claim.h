@@ -23,12 +23,13 @@ class QueueClaim final : public Claim {
     // If another is first, the claim fails with AlreadyExists instead of waiting.
     bool gives_up = false;
     bool logs_wait = false;
+    // If a library holds the same name outside the queue, the claim is refused.
+    bool refuses_foreign_lock = false;
   };
   struct Turn {
     std::string key;
     std::int64_t revision = 0;  // of the store when the turn came
     std::int64_t fencing_token = 0;
-    std::string foreign_lock;  // a key by which a library may hold the same name outside the queue
   };
 
   QueueClaim(client::Client& client, Options options, const Wakeups& wakeups);

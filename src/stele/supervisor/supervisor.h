@@ -15,18 +15,12 @@ namespace stele::supervisor {
 struct Options {
   Policy policy;
   text::Strings command = {};  // empty: the claim is held until a signal comes
-  std::string precondition = {};
-  std::string program_check = {};
+  text::Strings preconditions = {};
+  text::Strings program_checks = {};
   CheckTiming timing = {};
-  // Existing scripts call etcdctl and stele with the credentials that they inherit.
-  bool passes_credentials = true;
-  // Loops such as `while read` rely on the input being left alone. Role::kExec always passes it.
-  bool passes_input = false;
 
-  // The flags that all roles have, with the present values as their defaults.
+  // The flags that all wrappers have.
   void Register(cli::FlagSet& flags);
-  // The flag for `passes_input`, which the other roles must offer.
-  void RegisterInput(cli::FlagSet& flags);
   absl::Status Validate() const;
 };
 
@@ -40,6 +34,7 @@ struct Hooks {
 struct Outcome {
   Cause cause = Cause::kCancelled;
   // The claim's failure for kNotAcquired, the check's for kUnhealthy, or else the program's end.
+  // Wakeups::failure goes before them all.
   absl::Status status = {};
   bool is_interrupted = false;
 };
@@ -63,16 +58,13 @@ class Supervisor {
 
  private:
   Facts Gather(const Wakeups::Signal& signal);
-  void Start(const text::Strings& variables);
+  absl::Status Start(const Hooks& hooks);
   void Finish(Cause cause);
   void LogChecks();
-  void WarnOfUnreadInput();
 
   const Options options_;
   const Wakeups& wakeups_;
   Claim* const claim_;
-  const bool has_own_group_;
-  const bool passes_input_;
   Decisions decisions_;
   Orders orders_;
   std::optional<HealthMonitor> precondition_;
@@ -81,11 +73,9 @@ class Supervisor {
   std::optional<InnerFailures> inner_;
   bool wants_restart_ = false;
   bool has_run_ = false;
-  bool has_looked_at_input_ = false;
-  bool has_warned_of_input_ = false;
   std::string crash_;
   std::string complaint_;  // of the checks at present
-  std::string last_complaint_;
+  absl::Status last_complaint_;
   std::string logged_end_;
   Outcome outcome_;
 };

@@ -11,6 +11,7 @@
 #include <initializer_list>
 
 #include "src/client/boot_time.h"
+#include "src/raft/check.h"
 
 namespace stele::supervisor {
 namespace {
@@ -64,6 +65,18 @@ bool Wakeups::WaitForStop(absl::Duration timeout) const {
     if (client::BootTime() >= end) return false;
   }
   return true;
+}
+
+void Wakeups::Fail(const absl::Status& status) const {
+  STELE_CHECK(!status.ok());
+  const std::lock_guard lock(mutex_);
+  if (failure_.ok()) kill(getpid(), SIGTERM);
+  failure_.Update(status);
+}
+
+absl::Status Wakeups::failure() const {
+  const std::lock_guard lock(mutex_);
+  return failure_;
 }
 
 bool IsStopSignal(int signal) { return signal == SIGTERM || signal == SIGINT || signal == SIGQUIT; }

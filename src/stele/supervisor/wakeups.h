@@ -1,6 +1,9 @@
 // What the main thread of a long-running command waits for: signals, other threads and time.
 #pragma once
 
+#include <mutex>
+
+#include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "src/base/descriptor.h"
 #include "src/command/runner.h"
@@ -29,9 +32,16 @@ class Wakeups {
   // Waits out all other wakeups. Returns whether a stop signal has come.
   bool WaitForStop(absl::Duration timeout) const;
 
+  // Ends the command as SIGTERM does, after which it must return `failure()`. Only the first call
+  // counts. Both are thread-safe.
+  void Fail(const absl::Status& status) const;
+  absl::Status failure() const;
+
  private:
   Descriptor signals_;
   Descriptor notices_;
+  mutable std::mutex mutex_;  // for the next member
+  mutable absl::Status failure_;
 };
 
 // TERM, INT and QUIT.

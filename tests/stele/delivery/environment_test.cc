@@ -11,23 +11,29 @@ namespace {
 using testing::ElementsAre;
 
 TEST(EnvironmentTest, NamesAreMappedAndValuesAreNot) {
-  const text::StringMap keys = {
-      {"", "x"}, {"db/pool-size", "$(a) b\n"}, {"a=b", ""}, {"path", "/x"}};
-  EXPECT_THAT(EnvironmentOf(keys, false)->variables, ElementsAre("A_B=", "DB_POOL_SIZE=$(a) b\n"));
-  EXPECT_THAT(EnvironmentOf(keys, false)->left_out, ElementsAre("PATH"));
-  EXPECT_THAT(EnvironmentOf(keys, true)->variables,
-              ElementsAre("a_b=", "db_pool_size=$(a) b\n", "path=/x"));
+  const text::StringMap keys = {{"", "x"}, {"db/pool-size", "$(a) b\n"}, {"a=b", ""}};
+  EXPECT_THAT(*EnvironmentOf(keys, false), ElementsAre("A_B=", "DB_POOL_SIZE=$(a) b\n"));
+  EXPECT_THAT(*EnvironmentOf(keys, true), ElementsAre("a_b=", "db_pool_size=$(a) b\n"));
+}
+
+TEST(EnvironmentTest, AVariableThatLoadsCodeMustBeAllowed) {
+  for (const auto& [key, name] : text::StringMap{
+           {"path", "PATH"}, {"node/options", "NODE_OPTIONS"}, {"pythonpath", "PYTHONPATH"}}) {
+    EXPECT_FALSE(EnvironmentOf({{key, "x"}}, false, {}, {"IFS"}).ok()) << key;
+    EXPECT_THAT(*EnvironmentOf({{key, "x"}}, false, {}, {name}), ElementsAre(name + "=x"));
+    EXPECT_TRUE(EnvironmentOf({{key, "x"}}, true).ok()) << key;
+  }
 }
 
 TEST(EnvironmentTest, ALaterLayerWinsInAnySpelling) {
   const text::StringMap keys = {{"db/url", "1"}, {"DB_URL", "2"}, {"db.url", "3"}};
-  EXPECT_THAT(EnvironmentOf(keys, false, {{"DB_URL", 2}, {"db.url", 1}})->variables,
+  EXPECT_THAT(EnvironmentOf(keys, false, {{"DB_URL", 2}, {"db.url", 1}}).value(),
               ElementsAre("DB_URL=2"));
-  EXPECT_THAT(EnvironmentOf(keys, true, {{"DB_URL", 2}, {"db.url", 1}})->variables,
+  EXPECT_THAT(EnvironmentOf(keys, true, {{"DB_URL", 2}, {"db.url", 1}}).value(),
               ElementsAre("DB_URL=2", "db_url=3"));
   EXPECT_FALSE(EnvironmentOf(keys, false, {{"DB_URL", 1}, {"db.url", 1}}).ok());
   EXPECT_THAT(
-      EnvironmentOf({{"l/0", "a"}, {"l/1", "b"}, {"L_0", "c"}}, false, {{"L_0", 1}})->variables,
+      EnvironmentOf({{"l/0", "a"}, {"l/1", "b"}, {"L_0", "c"}}, false, {{"L_0", 1}}).value(),
       ElementsAre("L_0=c"));
 }
 

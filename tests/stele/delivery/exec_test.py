@@ -23,12 +23,10 @@ class ExecTest(DeliveryCase):
     def test_values_input_and_the_exit_code_pass_unchanged(self):
         value = f"$(touch {self.directory}/hit) `id` 'größe\"\n"
         self.put("/c/db/host", value)
-        self.put("/c/path", "/nowhere")
         process = self.start("exec", "--prefix", "/c/", "--", "sh", "-c",
                              "cat; printenv DB_HOST; exit 7", stdin=subprocess.PIPE)
         output = process.communicate(b"input\n", PATIENCE_S)[0].decode()
         self.assertEqual(process.returncode, 7)
-        self.assertIn("PATH is not taken from the store", output)
         self.assertIn(f"input\n{value}\n", output)
         self.assertFalse((self.directory / "hit").exists())
 
@@ -38,6 +36,10 @@ class ExecTest(DeliveryCase):
         self.stele("exec", "--prefix", "/c", "true", code=128)
         self.put_all(a="1")
         self.assertIn("not found", self.stele("exec", "--prefix", "/c/", "no-such-program", code=1))
+        self.put("/c/node/options", "--require=x")
+        words = ["exec", "--prefix=/c/", "printenv", "NODE_OPTIONS"]
+        self.assertIn("--allow-variable NODE_OPTIONS", self.stele(*words, code=3))
+        self.assertEqual(self.stele(*words, "--allow-variable=NODE_OPTIONS"), "--require=x\n")
 
     def test_it_restarts_once_for_a_change_and_keeps_the_last_good_environment(self):
         self.put_all(a="1", b="1")

@@ -85,6 +85,38 @@ class RenderTest(RenderCase):
         self.assertEqual((output.read_text(), output.stat().st_mode & 0o777),
                          ("$(touch hit)", 0o640))
 
+    def test_every_check_and_reload_runs(self):
+        once = ["render", "--once", self.template("new")]
+        for failing in "false", 'test ! -s "$1"':
+            self.stele(*once, f"--check={failing}", "--check=true", '--check=test -s "$1"', code=1)
+            self.assertFalse((self.directory / "t.out").exists())
+        self.stele(*once, *(f"--reload=echo {each} >>{self.directory}/reloads" for each in "ab"))
+        self.assertEqual(self.read("reloads"), "a\nb\n")
+
+    def test_the_config_id_follows_revisions_and_not_values(self):
+        def id_now(prefix="/c/"):
+            return self.stele("render", "--dry-run", f"--prefix={prefix}",
+                              self.template("{{config_id}}"))
+
+        self.put_all(**{"x/password": "one", "y/password": "two"})
+        self.assertEqual(id_now("/c/x/"), id_now("/c/y/"))
+        ids = [id_now()]
+        for change in ["put", "/c/x/password", "three"], ["del", "/c/y/password"]:
+            self.stele(*change)
+            ids.append(id_now())
+        self.put("/elsewhere", "")
+        self.assertEqual((len(set(ids)), id_now()), (3, ids[-1]))
+
+    def test_a_stale_file_is_a_finding(self):
+        self.put_all(a="good")
+        self.follow("render", "--prefix=/c/", self.template("{{key a}}"), '--check=grep good "$1"')
+        self.wait_for("good", "t.out")
+        for change, is_stale in [(["put", "/c/a", "bad"], True), (["put", "/c/a", "good"], False),
+                                 (["del", "/c/a"], True), (["put", "/c/a", "good"], False)]:
+            self.stele(*change)
+            self.eventually(lambda wanted=is_stale: wanted == (
+                "t.out on " in self.stele("status")))
+
     def test_a_reload_that_is_due_outlives_the_process(self):
         self.put_all(a="1")
         once = ["render", "--once", "--prefix", "/c/", self.template("{{key a}}"), "--reload"]
@@ -281,17 +313,27 @@ class SuspectTest(RenderCase):
         expect("192.0.2.1 .")
         self.wait_for("leaving out a.pay")
         register("web/b", "192.0.2.2")
-        self.stele("service", "drain", "web", "a")
+        self.stele("del", "/skydns/internal/fleet/web/a")
         register("pay/b", "192.0.2.3")
         expect("192.0.2.3 192.0.2.2 .")
         (self.directory / "resolves").touch()
         expect("gone.example 192.0.2.3 192.0.2.2 .")
         (self.directory / "resolves").unlink()
-        self.stele("service", "drain", "web", "b")
+        self.stele("del", "/skydns/internal/fleet/web/b")
         expect("192.0.2.3 .")
-        self.stele("service", "drain", "pay", "b")
+        register("pay/b", "gone.example")
+        register("web/c", "192.0.2.4")
+        expect("192.0.2.4 .")
+
+    def test_a_bad_key_does_not_empty_a_service(self):
+        self.put("/skydns/internal/fleet/web/a", '{"host":"web.example"}')
+        self.put_all(option="good")
+        self.follow("render", "--prefix=/c/", '--check=! grep bad "$1"',
+                    self.template("{{#service web}}{{host}} {{key option}}{{/service web}}."))
+        self.wait_for("good", "t.out")
+        self.put_all(option="bad")
         self.wait_for("is not delivered")
-        self.assertEqual(self.read("t.out"), "192.0.2.3 .")
+        self.assertEqual(self.read("t.out"), "web.example good.")
 
     def test_a_misspelt_service_gets_a_hint(self):
         self.put("/skydns/internal/fleet/web/a", '{"host":"192.0.2.1"}')

@@ -32,10 +32,11 @@ class RolloutTest(DeliveryCase):
             self.replica(name)
         self.wait_for_replicas(2)
         self.assertIn("2 of 2 replicas", self.apply(2))
+        before_crash = self.revision()
         self.assertIn("exit status 3", self.apply("crash", code=1))
         self.assertEqual(self.starts(), ["1", "1", "2", "2", "crash", "2"])
 
-        self.stele("compaction", self.revision())
+        self.stele("compaction", before_crash)
         self.replica("c")
         self.wait_for_replicas(3)
         status = json.loads(self.stele("rollout", "status", "shop", "-wjson"))[0]
@@ -164,12 +165,43 @@ class RolloutTest(DeliveryCase):
         self.wait_for_replicas(1)
         self.apply("crash", code=1)
         self.stop_last(replica)
-        ((key, copy),) = self.values("/stele/rollouts/shop/secrets/").items()
-        self.assertEqual(copy[2], 8)  # the tag of the cluster ID
-        self.put(key, copy[:3] + bytes([copy[3] ^ 1]) + copy[4:])
+        ((key, good),) = self.values("/stele/rollouts/shop/good/").items()
+        self.put(key, json.dumps({**json.loads(good), "cluster_id": "1"}))
         self.replica("a")
         self.eventually(lambda: len(self.starts()) >= 5)
         self.assertEqual(self.starts()[3:5], ["crash", "crash"])
+
+    def test_the_good_keys_are_found_in_the_history_for_as_long_as_it_has_them(self):
+        self.put_all(pool="1")
+        self.replica("a")
+        self.wait_for_replicas(1)
+        self.stele("compaction", self.put("later", ""))
+        for pool in "crash", "crash #again":
+            self.put_all(pool="crash", note=pool)
+            self.stele("rollout", "status", "--wait", code=1)
+        self.replica("b")
+        self.wait_for_replicas(2)
+        self.stele("compaction", self.revision())
+        self.replica("c")
+        self.wait_for("c crash", "starts")
+        self.assertEqual(self.read("starts").count("b 1"), 1)
+        self.stele("rollout", "status", "--wait", code=1)
+        self.assertIn("3 of 3", self.apply(2))
+
+    def test_the_copy_of_release_0_7_0_is_used_and_then_deleted(self):
+        self.put_all(pool="1")
+        replica = self.replica("a")
+        self.wait_for_replicas(1)
+        self.apply("crash", code=1)
+        self.stop_last(replica)
+        (key,) = self.values("/stele/rollouts/shop/good/")
+        self.stele("del", key.decode())
+        self.put(key.replace(b"/good/", b"/secrets/"),
+                 b"\x0a\x02\x18\x02\x12\x09\x0a\x04pool\x2a\x011")
+        self.stele("compaction", self.revision())
+        self.replica("a")
+        self.eventually(lambda: not self.values("/stele/rollouts/shop/secrets/"))
+        self.assertEqual(self.starts(), ["1", "crash", "1", "1"])
 
     def test_a_correction_revives_a_replica_that_never_worked(self):
         self.put_all(pool="crash")
@@ -182,14 +214,25 @@ class RolloutTest(DeliveryCase):
         (self.directory / "t").write_text("{{key pool}}")
         for name in "ab":
             self.follow("render", *FAST, f"t:{name}", '--check=! grep typo "$1" >&2',
-                        f"--program-check=! grep -q crash {name}",
+                        f"--program-check=! grep crash {name} >&2",
                         f'--reload=echo {name} $(cat "$1") >>starts')
         self.wait_for_replicas(2)
-        self.assertIn("--check failed: ********", self.apply("typo", code=1))
-        self.assertNotIn("crash", self.apply("crash", "--no-values", code=1))
+        self.assertIn("--check failed", self.apply("typo", code=1))
+        self.wait_for("--check failed: typo")
+        self.assertNotIn("typo", str(self.values("/stele/")))
         self.assertIn("the check failed", self.apply("crash", code=1))
+        self.wait_for("the check failed: crash")
+        self.assertNotIn("crash", str(self.values("/stele/")))
         self.apply(2)
         self.assertEqual(self.starts(), ["1", "1", "crash", "1", "2", "2"])
+
+    def test_the_error_of_an_expression_is_not_stored(self):
+        self.put_all(pool="1")
+        (self.directory / "t").write_text("{{lua tonumber(keys.pool) or error(keys.pool)}}")
+        self.follow("render", *FAST, "t:out")
+        self.wait_for_replicas(1)
+        self.assertIn("t:1: the expression has failed", self.apply("hunter2", code=1))
+        self.assertNotIn("hunter2", str(self.values("/stele/")))
 
 
 if __name__ == "__main__":

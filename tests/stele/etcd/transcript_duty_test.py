@@ -141,9 +141,8 @@ class Duties(Transcript):
         self.same("lock", "lk", "cat")
         theirs, ours = (side.run(["lock", "lk", "cat"], b"for whoever called\n")
                         for side in (self.theirs, self.ours))
-        warning = (b"stele: cat does not get the standard input; if it needs that, "
-                   b"add --pass-stdin, otherwise </dev/null\n")
-        self.assertEqual((theirs[0], theirs[1] + warning, theirs[2]), ours)
+        self.assertEqual((b"", b"for whoever called\n"), (theirs[0], ours[0]))
+        self.assertEqual(theirs[1:], ours[1:])
         self.same("lock", "lk", "-w", "table", "--", "sh", "-c", "echo $ETCD_LOCK_REV")
         self.same("lock", "lk", "--ttl=0", "--", "sh", "-c", "exit 0")
         self.same("lock", "lk", "nosuchprogram")

@@ -14,7 +14,7 @@ import sys
 import urllib.request
 
 from etcdctl_cluster import dying_with_parent, free_ports
-from service_case import PATIENCE_S, ServiceCase, ask_dns, main
+from service_case import PATIENCE_S, ServiceCase, ask_dns, example_with, main
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 GO = ROOT / "build/long/newer-go/bin/go"
@@ -23,12 +23,6 @@ COREDNS = ROOT / "build/long/coredns/bin/coredns"
 DNSMASQ = ROOT / "build/long/dnsmasq/root"
 RELEASE = ROOT / "build/long/release-f6050934/stele"
 A, B, WEB = "192.0.2.1:80", "192.0.2.2:80", "web.fleet.internal"
-
-
-def example_with(words):
-    blocks = (ROOT / "docs/discovery.md").read_text().split("```")[1::2]
-    (block,) = [block.split("\n", 1)[1] for block in blocks if words in block]
-    return block
 
 
 class NeighboursTest(ServiceCase):
@@ -73,7 +67,7 @@ class NeighboursTest(ServiceCase):
         (self.root / "stele-service-alerts.yml").write_text(rules.replace("for: 1m", "for: 0s"))
         # Prometheus would connect to the targets, so they must be on this host.
         for address in A, B:
-            self.stele("service", "drain", "web", address)
+            self.stele("service", "drain", "web", address, "--allow-outage")
         (target,) = free_ports(1)
         self.register(f"127.0.0.1:{target}", "--tag=canary", "--meta=version=1.4")
         (self.root / "prometheus.yml").write_text(
@@ -92,7 +86,7 @@ class NeighboursTest(ServiceCase):
 
         (labels,) = self.eventually(lambda: series('up{service="web"}'))
         self.assertEqual((labels["version"], labels["tags"]), ("1.4", ",canary,"))
-        self.stele("service", "drain", "web", f"127.0.0.1:{target}")
+        self.stele("service", "drain", "web", f"127.0.0.1:{target}", "--allow-outage")
         self.eventually(lambda: series('ALERTS{alertname="SteleServiceDown",service="web"}'))
 
     def test_the_resolver_of_etcd_finds_the_instances(self):

@@ -52,7 +52,7 @@ class ServeTest(ServiceCase):
         self.stele("service", "drain", "web", "192.0.2.1:80")
         self.expect_dns(WEB, "192.0.2.2")
         self.expect_dns("canary." + WEB, code=NXDOMAIN)
-        self.stele("service", "drain", "web", "192.0.2.2:80")
+        self.stele("service", "drain", "web", "192.0.2.2:80", "--allow-outage")
         self.expect_metric('stele_service_instances{service="web",state="drained"} 2')
         self.expect_metric('stele_service_down{service="web"} 1')
 
@@ -91,7 +91,9 @@ class ServeTest(ServiceCase):
         self.assertIn("--dns-listen", self.stele("service", "serve", "--dns-listen=x", code=128))
         self.serve()
         self.assertIn("--dns-listen", self.stele(*self.words, code=1))
-        self.assertIn("--http-listen", self.stele(*self.words, "--dns-listen=off", code=1))
+        self.assertIn("--http-listen", self.stele(*self.words[:2], self.words[3],
+                                                  "--dns-listen=off", code=1))
+        self.assertIn("--dns-trust", self.stele(*self.words, "--dns-trust=10.0.0.0", code=128))
 
     def test_an_ordinary_user_can_run_it(self):
         self.put(RECORDS + "web/a", '{"host":"192.0.2.1"}')

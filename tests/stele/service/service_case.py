@@ -1,16 +1,25 @@
 """What the tests of `stele service` share."""
 
 import json
+import pathlib
 import socket
 import struct
 
 from command_case import SERVER
 from delivery_case import PATIENCE_S, DeliveryCase, main
 
-__all__ = ["PATIENCE_S", "SERVER", "ServiceCase", "ask_dns", "main"]
+__all__ = ["PATIENCE_S", "SERVER", "ServiceCase", "ask_dns", "example_with", "main"]
 
 RECORDS = "/skydns/internal/fleet/"
 REPORTS = "/stele/health" + RECORDS
+
+
+def example_with(words):
+    """The block of docs/discovery.md that has the words."""
+    manual = pathlib.Path(__file__).resolve().parents[3] / "docs/discovery.md"
+    blocks = manual.read_text().split("```")[1::2]
+    (block,) = [block.split("\n", 1)[1] for block in blocks if words in block]
+    return block
 
 
 def ask_dns(port, name, prefix=b""):

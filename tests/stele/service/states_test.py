@@ -4,11 +4,16 @@ import json
 import shlex
 import signal
 import socket
+import subprocess
+import unittest
 
-from service_case import PATIENCE_S, RECORDS, REPORTS, ServiceCase, main
+from etcdctl_cluster import dying_with_parent
+from service_case import PATIENCE_S, RECORDS, REPORTS, SERVER, ServiceCase, main
 
 A, B, C = "192.0.2.1:80", "192.0.2.2:80", "192.0.2.1:5432"
 CHECKED = ("--check=test -e ok || { echo no disk >&2; false; }", "--check-interval=50ms")
+HOST = f"--host={socket.gethostname()}"
+NAMED_HOST = ["unshare", "--uts", "sh", "-c", 'hostname "$0" && exec "$@"']
 
 
 class StatesTest(ServiceCase):
@@ -26,7 +31,10 @@ class StatesTest(ServiceCase):
         self.assertEqual(self.findings(), [])
         (self.root / "ok").unlink()
         self.wait_for("failing 192.0.2.1:80")
-        self.assertNotEqual(self.wait_for_state(A, "failing", "no disk")["since"], ready["since"])
+        self.assertNotEqual(self.wait_for_state(A, "failing", "the check failed")["since"],
+                            ready["since"])
+        self.wait_for("the check failed: no disk")
+        self.assertNotIn("no disk", str(self.values("/stele/")))
         self.assertEqual(self.values(RECORDS), {})
         self.assertIn("no instance is ready (1 failing)", self.stele("service", "list", "web"))
         self.assertEqual(self.findings(), ["web"])
@@ -121,7 +129,7 @@ class DrainTest(ServiceCase):
         wrapper = self.register(A)
         wrapper.send_signal(signal.SIGSTOP)
         self.addCleanup(wrapper.send_signal, signal.SIGCONT)
-        self.assertIn("no ready instance now", self.stele("service", "drain", "web", A))
+        self.stele("service", "drain", "web", A, "--allow-outage")
         self.assertEqual(self.in_rotation(), [])
         self.wait_for_state(A, "drained", "lease has expired")
         wrapper.send_signal(signal.SIGCONT)
@@ -131,14 +139,14 @@ class DrainTest(ServiceCase):
     def test_undrain_fails_if_the_instance_is_not_ready(self):
         self.register(A, *CHECKED, "--check-start-period=0s", state="failing")
         self.stele("service", "drain", "web", A)
-        self.assertIn("the drain is removed, but web 192.0.2.1:80 is not ready: the check failed",
+        self.assertIn("web 192.0.2.1:80 is not ready: the check failed",
                       self.stele("service", "undrain", "web", A, "--command-timeout=3s", code=1))
         self.wait_for_state(A, "failing")
 
     def test_undrain_does_not_trust_a_check_from_before_it(self):
         (self.root / "ok").touch()
         self.register(A, "--check=test -e ok", "--check-interval=1h")
-        self.stele("service", "drain", "web", A)
+        self.stele("service", "drain", "web", A, "--allow-outage")
         (self.root / "ok").unlink()
         undrain = self.start("service", "undrain", "web", A)
         self.wait_for_state(A, "starting", "the check failed")
@@ -147,83 +155,60 @@ class DrainTest(ServiceCase):
         self.assertEqual(undrain.wait(PATIENCE_S), 0)
         self.assertEqual(self.in_rotation(), [A])
 
-    def test_a_host_is_drained_by_its_address_with_later_instances(self):
+    def test_the_last_ready_instance_stays_even_if_two_drains_race(self):
         self.register(A)
         self.register(B)
+        drains = [self.start("service", "drain", "web", each) for each in (A, B)]
+        self.assertEqual(sorted(each.wait(PATIENCE_S) for each in drains), [0, 1])
+        (last,) = self.in_rotation()
+        for words in [last], [HOST]:
+            self.assertIn("--allow-outage", self.stele("service", "drain", "web", *words, code=1))
+        self.assertEqual(self.in_rotation(), [last])
+
+    def test_a_host_is_drained_with_later_instances_and_leaves_other_drains(self):
+        self.register(A)
         self.register(C, service="db")
-        self.stele("service", "drain", "db", C, "--note=mine")
-        self.stele("service", "drain", "--host=192.0.2.1", "--note=kernel")
+        self.stele("service", "drain", "db", C, "--note=mine", "--allow-outage")
+        self.stele("service", "drain", HOST, "--note=kernel")
         self.register("192.0.2.1:1", service="new", state="drained")
         self.assertIn("kernel", self.instances()["192.0.2.1:1"]["reason"])
-        self.assertEqual(self.in_rotation(), [B])
-        for words in ["web", A], ["--host", socket.gethostname()]:
-            self.assertIn("undrain --host 192.0.2.1",
-                          self.stele("service", "undrain", *words, code=1))
-        self.stele("service", "undrain", "--host=192.0.2.1")
-        self.assertEqual(self.in_rotation(), ["192.0.2.1:1", A, B])
+        self.assertEqual(self.in_rotation(), [])
+        self.assertIn("undrain --host", self.stele("service", "undrain", "web", A, code=1))
+        self.assertIn(f"stele service undrain db {C}",
+                      self.stele("service", "undrain", HOST, "--command-timeout=3s", code=1))
+        self.eventually(lambda: self.in_rotation() == ["192.0.2.1:1", A])
         self.wait_for_state(C, "drained", "mine")
 
     def test_one_service_is_drained_on_a_host_by_its_name(self):
         self.register(A)
         self.register(C, service="db")
-        self.stele("service", "drain", "web", "--host", socket.gethostname().upper())
+        self.stele("service", "drain", "web", "--host", socket.gethostname().upper(),
+                   "--allow-outage")
         self.assertEqual(self.in_rotation(), [C])
-        self.stele("service", "undrain", "web", "--host", socket.gethostname())
+        self.stele("service", "undrain", "web", HOST)
         self.assertEqual(self.in_rotation(), [C, A])
 
-    def test_the_name_of_a_host_covers_the_records_at_its_addresses(self):
+    @unittest.skipIf(subprocess.run([*NAMED_HOST, "a", "true"], check=False).returncode,
+                     "needs root")
+    def test_several_hosts_are_drained_at_once(self):
+        for host, address in ("a", A), ("b", B), ("c", C):
+            process = self.enterContext(subprocess.Popen(dying_with_parent(
+                [*NAMED_HOST, host, SERVER.parent / "stele", "service", "register", "web",
+                 address]), env=self.environment, stderr=subprocess.DEVNULL))
+            self.addCleanup(process.terminate)
+            self.wait_for_state(address, "ready")
+        for service in [], ["web"]:
+            self.stele("service", "drain", *service, "--host=a", "--host=b")
+            self.stele("service", "drain", *service, "--host=c", code=1)
+            self.assertEqual(self.in_rotation(), [C])
+            self.stele("service", "undrain", *service, "--host=a", "--host=b")
+            self.assertEqual(self.in_rotation(), [C, A, B])
+
+    def test_undrain_by_host_fails_for_as_long_as_an_instance_is_missing(self):
         self.register(A)
-        for name, address in ("db", C), ("far", B):
-            self.put(f"{RECORDS}{name}/a", json.dumps({"Addr": address}))
-        self.assertIn(f"such as far {B}, do not say which host",
-                      self.stele("service", "drain", "--host", socket.gethostname()))
-        self.assertEqual(self.in_rotation(), [B])
-        self.stele("service", "undrain", "--host", socket.gethostname())
-        self.assertEqual(self.in_rotation(), [C, A, B])
-
-    def test_the_name_of_a_host_covers_containers_at_its_address_and_outlives_a_rename(self):
-        lease = self.call("lease/grant", TTL=10 * PATIENCE_S)["ID"]
-
-        def report(machine):
-            self.put(REPORTS + "db/a", json.dumps({"Addr": C, "health": "starting",
-                                                   "machine": machine, "follows_drains": True}),
-                     lease=lease)
-
-        report("web-2")
-        self.register(A)
-        self.stele("service", "drain", "--host=web-2")
-        self.register("192.0.2.1:1", service="new", state="drained")
-        self.assertEqual(self.in_rotation(), [])
-        report("web-9")
-        self.call("lease/revoke", ID=lease)
-        self.assertIn("db 192.0.2.1:5432 is not ready", self.stele(
-            "service", "undrain", "--host=web-2", "--command-timeout=3s", code=1))
-        self.eventually(lambda: self.in_rotation() == ["192.0.2.1:1", A])
-        self.stele("service", "undrain", "db", C, "--command-timeout=2s", code=1)
-        self.assertNotRegex(str(list(self.values("/stele/"))), "drain|hosts")
-
-    def test_a_drain_by_host_passes_over_gone_instances_and_the_drains_of_others(self):
-        words = ["web", "--host=192.0.2.1"]
-        self.register("192.0.2.1:1").terminate()
-        self.wait_for_state("192.0.2.1:1", "stopped", "was stopped")
-        wrapper = self.register(A)
-        self.register(C)
-        self.stele("service", "drain", "web", C, "--note=mine")
-        self.stele("service", "drain", *words, "--note=upgrade")
-        wrapper.terminate()
-        wrapper.wait(PATIENCE_S)
-        successor = self.register("192.0.2.1:2")
-        self.assertIn(f"web {C} stays drained", self.stele("service", "undrain", *words))
-        self.wait_for_state(C, "drained", "mine")
-        successor.terminate()
-        successor.wait(PATIENCE_S)
-        self.assertIn("stays drained", self.stele("service", "undrain", *words, code=1))
-
-    def test_undrain_by_host_fails_if_one_of_two_instances_is_lost(self):
-        self.register(A)
-        for words in ["web", "--host=192.0.2.1"], ["--host=192.0.2.1"]:
+        for words in ["web", HOST], [HOST]:
             wrapper = self.register(C)
-            self.stele("service", "drain", *words)
+            self.stele("service", "drain", *words, "--allow-outage")
             wrapper.terminate()
             wrapper.wait(PATIENCE_S)
             for _ in range(2):
@@ -234,32 +219,41 @@ class DrainTest(ServiceCase):
             self.stele("service", "undrain", *words)
             wrapper.terminate()
             wrapper.wait(PATIENCE_S)
+        self.stele("service", "register", "db", B, "--", "false", code=1)
+        self.assertIn(f"db {B} is not ready",
+                      self.stele("service", "undrain", HOST, "--command-timeout=2s", code=1))
 
-    def test_a_record_without_a_lease_comes_back_as_it_was(self):
-        self.put(RECORDS + "web/eu/a", '{"host":"192.0.2.1", "port":80, "other":1}')
-        before = self.values("/")
-        for words in ["web", "a.eu"], ["--host=192.0.2.1"]:
-            self.stele("service", "drain", *words)
-            self.stele("service", "drain", *words, "--note=again")
-            self.assertEqual(self.values(RECORDS), {})
-            self.stele("service", "undrain", *words)
-            self.assertEqual(self.values("/"), before)
-
-    def test_a_program_that_would_come_back_is_not_called_drained(self):
-        lease = self.call("lease/grant", TTL=10 * PATIENCE_S)["ID"]
-        self.put(RECORDS + "old/a", '{"Addr":"192.0.2.1:5432"}', lease=lease)
+    def test_a_record_that_no_program_would_keep_away_is_not_drained(self):
         self.register(A)
-        for words in ["old", C], ["--host=192.0.2.1"]:
-            self.assertIn("old 192.0.2.1:5432 is not drained",
-                          self.stele("service", "drain", *words, code=1))
-        self.assertEqual(self.in_rotation(), [C])
+        for lease in {}, {"lease": self.call("lease/grant", TTL=10 * PATIENCE_S)["ID"]}:
+            self.put(RECORDS + "old/a", json.dumps({"Addr": C}), **lease)
+            for words in ["old", C], [HOST]:
+                self.assertIn(f"old {C} is not drained",
+                              self.stele("service", "drain", *words, code=1))
+            self.assertEqual(self.in_rotation(), [C])
+
+    def test_the_drains_of_release_0_7_0_can_be_ended(self):
+        record = '{"host":"192.0.2.2", "port":80}'
+        self.put(REPORTS + "db/a@drain", json.dumps([{"record": record, "restores": True}]))
+        self.stele("service", "undrain", "db", B)
+        self.assertEqual(list(self.values(RECORDS).values()), [record.encode()])
+        for name in "192.0.2.1", "web-9":
+            self.put("/stele/health/hosts/192.0.2.1", json.dumps([{"of_host": name}]))
+            if name == "web-9":
+                self.put("/stele/health/hosts/web-9", json.dumps([{"of_host": name}]))
+            wrapper = self.register(A, state="drained")
+            self.stele("service", "undrain", f"--host={name}")
+            self.assertEqual(self.instances()[A]["state"], "ready")
+            wrapper.terminate()
+            wrapper.wait(PATIENCE_S)
 
     def test_a_wrong_name_changes_nothing(self):
         self.register(A)
         revision = self.revision()
         for words, code, text in [(["wbe", A], 1, "did you mean web?"),
                                   (["web", "192.0.2.1:81"], 1, f"did you mean {A}?"),
-                                  (["--host=192.0.2.11"], 1, "did you mean 192.0.2.1?"),
+                                  (["--host=192.0.2.1"], 1, "give its name"),
+                                  ([HOST, "--host=far"], 1, 'the host "far"'),
                                   (["web"], 128, "--host"), ([], 128, "--host"),
                                   (["web", ""], 128, "--host"), (["a/b", A], 128, "DNS name")]:
             for verb in "drain", "undrain":

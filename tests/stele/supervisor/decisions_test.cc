@@ -22,33 +22,49 @@ struct Started {
   Facts facts = {absl::ZeroDuration(), {ClaimState::kHeld, absl::Seconds(10), absl::Seconds(10)}};
 };
 
-TEST(DecisionsTest, WhoGetsASignal) {
+constexpr Role kWrappers[] = {Role::kLock, Role::kElect, Role::kExec, Role::kRegister};
+
+// A record is removed before its program gets a signal.
+Orders StepPastRecord(Started& run, Role role, int signal) {
+  const Orders first = run.Step(signal);
+  if (role != Role::kRegister || !first.is_stopping) return first;
+  run.facts.claim = {};
+  return run.Step();
+}
+
+TEST(DecisionsTest, AllWrappersPassTheSameSignalsToTheProgram) {
   struct Row {
-    Role role;
     int signal;
     bool is_from_terminal;
     int to_program;
-    int to_tree;
     bool stops;
   };
-  for (const Row& row : {Row{Role::kLock, SIGTERM, false, SIGTERM, 0, true},
-                         {Role::kLock, SIGINT, false, 0, 0, false},
-                         {Role::kLock, SIGHUP, false, SIGHUP, 0, false},
-                         {Role::kElect, SIGINT, false, 0, SIGTERM, true},
-                         {Role::kElect, SIGINT, true, 0, 0, true},
-                         {Role::kExec, SIGINT, false, 0, SIGINT, true},
-                         {Role::kExec, SIGINT, true, 0, 0, false},
-                         {Role::kExec, SIGQUIT, false, SIGQUIT, 0, false},
-                         {Role::kExec, SIGQUIT, true, 0, 0, false},
-                         {Role::kRegister, SIGTERM, false, 0, 0, true}}) {
-    SCOPED_TRACE(testing::Message() << static_cast<int>(row.role) << " " << row.signal);
-    Started run({.role = row.role});
-    run.facts.is_from_terminal = row.is_from_terminal;
-    const Orders orders = run.Step(row.signal);
-    EXPECT_EQ(orders.program_signal, row.to_program);
-    EXPECT_EQ(orders.tree_signal, row.to_tree);
-    EXPECT_EQ(orders.is_stopping, row.stops);
+  for (const Role role : kWrappers) {
+    for (const Row& row : {Row{SIGTERM, false, SIGTERM, true},
+                           {SIGINT, false, SIGTERM, true},
+                           {SIGINT, true, 0, false},
+                           {SIGHUP, false, SIGHUP, false},
+                           {SIGQUIT, false, SIGQUIT, false},
+                           {SIGQUIT, true, 0, false}}) {
+      SCOPED_TRACE(testing::Message() << static_cast<int>(role) << " " << row.signal);
+      Started run({.role = role});
+      run.facts.is_from_terminal = row.is_from_terminal;
+      const Orders orders = StepPastRecord(run, role, row.signal);
+      EXPECT_EQ(orders.program_signal, row.to_program);
+      EXPECT_EQ(orders.tree_signal, 0);
+      EXPECT_EQ(orders.is_stopping, row.stops);
+      run.facts.now = kDefaultStopTimeout;
+      EXPECT_EQ(run.Step().tree_signal, row.stops ? SIGKILL : 0);
+    }
   }
+}
+
+TEST(DecisionsTest, CtrlCEndsAClaimWithoutAProgramAndEtcdctlIgnoresSigint) {
+  Started idle({.role = Role::kLock});
+  idle.facts.tree.state = TreeState::kIdle;
+  idle.facts.is_from_terminal = true;
+  EXPECT_TRUE(idle.Step(SIGINT).is_stopping);
+  EXPECT_FALSE(Started({.role = Role::kEtcdctlLock}).Step(SIGINT).is_stopping);
 }
 
 TEST(DecisionsTest, ARecordGoesBeforeTheProgramAndALockAfterTheTree) {
@@ -68,9 +84,28 @@ TEST(DecisionsTest, ARecordGoesBeforeTheProgramAndALockAfterTheTree) {
   EXPECT_FALSE(lock.Step().wants_claim);
 }
 
-TEST(DecisionsTest, LeftoversStayOnlyAfterASuccessWithoutARequestToStop) {
+TEST(DecisionsTest, AClaimCoversTheLeftoversOfASuccessUntilTheyEnd) {
+  for (const Role role : kWrappers) {
+    for (const int signal : {0, SIGUSR1, SIGHUP, SIGINT, SIGQUIT, SIGTERM}) {
+      SCOPED_TRACE(testing::Message() << static_cast<int>(role) << " " << signal);
+      Started run({.role = role});
+      run.Step(signal);
+      run.facts.tree = {.state = TreeState::kLeftovers, .has_succeeded = true};
+      EXPECT_FALSE(run.Step().spares_leftovers);
+      run.facts.now = absl::Hours(1);
+      const bool waits = signal == 0 || signal == SIGUSR1;
+      EXPECT_EQ(run.Step().is_stopping, !waits);
+      if (!waits) continue;
+      EXPECT_FALSE(run.Step(SIGHUP).is_stopping);
+      EXPECT_EQ(run.Step().wants_claim, role != Role::kExec);
+      EXPECT_EQ(StepPastRecord(run, role, SIGTERM).tree_signal, SIGTERM);
+    }
+  }
+}
+
+TEST(DecisionsTest, EtcdctlSparesLeftoversUnlessItWasAskedToStop) {
   for (const int signal : {0, SIGUSR1, SIGHUP, SIGINT, SIGQUIT, SIGTERM}) {
-    Started run({.role = Role::kLock});
+    Started run({.role = Role::kEtcdctlLock});
     run.Step(signal);
     run.facts.tree = {.state = TreeState::kLeftovers, .has_succeeded = true};
     EXPECT_EQ(run.Step().spares_leftovers, signal == 0 || signal == SIGUSR1) << signal;

@@ -1,5 +1,6 @@
 """Programs under lock, elect, exec and service register. usage: --server STELED"""
 
+import http.server
 import json
 import os
 import pathlib
@@ -8,6 +9,7 @@ import signal
 import socket
 import subprocess
 import sys
+import threading
 import unittest
 
 from build_options import HAS_FLEET
@@ -92,7 +94,7 @@ class SupervisorTest(DeliveryCase):
 
     def test_a_short_program_is_not_said_to_leave_processes(self):
         for _ in range(20):
-            self.assertEqual(self.stele(*WRAPPERS["exec"], "--once", "--end-leftovers", "true"), "")
+            self.assertEqual(self.stele(*WRAPPERS["exec"], "--once", "true"), "")
 
     def test_a_lock_names_its_holder_and_need_not_wait(self):
         attempt = ["lock", "l", "--nonblock", "echo", "ran"]
@@ -107,43 +109,82 @@ class SupervisorTest(DeliveryCase):
         self.follow("lock", "l", "true")
         self.wait_for(f"waiting, because {held}")
 
-    def test_the_lock_of_a_library_is_reported_to_those_who_may_read_it(self):
+    def test_the_lock_of_a_library_stops_those_who_may_read_it(self):
         lease = self.call("lease/grant", TTL=600)["ID"]
         self.put("l", "data")
         self.assertEqual(self.stele("lock", "l", "true"), "")
         for key in "/locks/l", "l":
             self.put(key, "", lease=lease)
-            self.assertIn(f'the key "{key}" looks like a lock', self.stele("lock", "l", "true"))
+            self.assertIn(f'the key "{key}" looks like a lock',
+                          self.stele("lock", "l", "touch", self.directory / "ran", code=1))
+        self.assertFalse((self.directory / "ran").exists())
         for line in ("user add root:pw", "user grant-role root root", "user add app:pw",
                      "role add app", "user grant-role app app",
                      "role grant-permission app readwrite l/ --prefix", "auth enable"):
             self.stele(*line.split())
         self.assertEqual(self.stele("--user=app:pw", "lock", "l", "echo", "ran"), "ran\n")
         self.stele("--user=root:pw", "role", "grant-permission", "app", "read", "/locks/l")
-        self.follow("--user=app:pw", "lock", "l")
-        self.wait_for('the key "/locks/l"')
-        self.assertRegex(self.read("log"), "^l/")
+        self.assertIn('the key "/locks/l"', self.stele("--user=app:pw", "lock", "l", code=1))
 
-    def test_the_input_is_passed_on_request_and_otherwise_left_with_a_warning(self):
-        def run(script, *words):
-            return self.launch("sh", "-c", script, "sh", SERVER.parent / "stele", *words, "--",
-                               "sed", "s/^/got /", stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                               text=True).communicate(timeout=PATIENCE_S)
+    def output_of(self, script, *words, program=SERVER.parent / "stele"):
+        return self.launch("sh", "-c", script, "sh", program, *words, stdout=subprocess.PIPE,
+                           stderr=subprocess.PIPE, text=True).communicate(timeout=PATIENCE_S)
+
+    def test_the_program_gets_the_input(self):
+        reader = ["--", "sed", "s/^/got /"]
         (self.directory / "input").write_text("line\n")
-        from_file, from_pipe = '("$@" && cat) <input', 'echo line | ("$@" && cat)'
-        wrappers = [WRAPPERS[name] for name in ("lock", "elect", "register")]
-        for words in wrappers + [["reboot-lock", "run", "--member=none"]] * HAS_FLEET:
-            self.assertEqual(run(from_file, *words, "--pass-stdin"), ("got line\n", ""))
-            self.assertEqual(run('true | (cat; "$@")', *words), ("", ""))
-            for script in from_file, from_pipe:
-                output, errors = run(script, *words)
-                self.assertEqual((output, errors.count("--pass-stdin")), ("line\n", 1))
-        self.assertEqual(run(from_file, *WRAPPERS["exec"], "--once"), ("got line\n", ""))
-        slow = 'mkfifo ended; cat ended | ("$@"; echo >ended)'
-        self.assertIn("--pass-stdin", run(slow, "lock", "l")[1])
-        output, _ = run('(echo password; cat input) >both; "$@" <both',
-                        "lock", "l", "--user=app", "--pass-stdin")
+        for words in [*WRAPPERS.values()] + [["reboot-lock", "run", "--member=none"]] * HAS_FLEET:
+            for script in '"$@" <input', 'echo line | "$@"':
+                self.assertEqual(self.output_of(script, *words, *reader), ("got line\n", ""))
+        output, _ = self.output_of('(echo password; cat input) >both; "$@" <both',
+                                   "lock", "l", "--user=app", *reader)
         self.assertEqual(output, "got line\n")
+
+    def test_under_the_name_etcdctl_a_lock_is_that_of_etcd(self):
+        etcdctl = self.directory / "etcdctl"
+        etcdctl.symlink_to(SERVER.parent.resolve() / "stele")
+        self.environment.update(ETCDCTL_USER="root:hunter2")
+        self.put("l", "", lease=self.call("lease/grant", TTL=600)["ID"])
+        script = "sed 's/^/got /'; printenv ETCDCTL_USER; sleep 100 >&- 2>&- & echo $! >pid"
+        self.assertEqual(self.output_of('echo line | ("$@"; cat)', "lock", "l", "--", "sh", "-c",
+                                        script, program=etcdctl), ("root:hunter2\nline\n", ""))
+        os.kill(int(self.read("pid")), signal.SIGKILL)
+        self.launch(etcdctl, "elect", "e", "--", "-1", stdout=subprocess.DEVNULL)
+        self.eventually(lambda: list(self.values("e/").values()) == [b"-1"])
+
+    def test_a_user_who_may_read_nothing_gets_no_empty_list_of_locks(self):
+        self.follow("lock", "l")
+        self.wait_for("l/")
+        for line in ("user add root:pw", "user grant-role root root", "user add app:pw",
+                     "auth enable"):
+            self.stele(*line.split())
+        self.assertIn("sees no lock", self.stele("--user=app:pw", "locks", code=1))
+
+    def test_a_wrapper_ends_when_its_password_has_changed(self):
+        for line in "user add root:old", "user grant-role root root", "auth enable":
+            self.stele(*line.split())
+        (self.directory / "t").write_text("{{#has a}}{{/has a}}up\n")
+        commands = [[*WRAPPERS[name], "--", "sh", "-c", WITH_DAEMON, name]
+                    for name in ("exec", "register")]
+        commands += [["render", "--prefix=/c/", "--allow-empty", "t:render"],
+                     ["service", "watch", "web"]]
+        wrappers = [self.follow("--user=root:old", *words) for words in commands]
+        children = self.lines("exec") + self.lines("register")
+        self.lines("render")
+        self.wait_for("+ 192.0.2.1:80")
+        self.output_of('echo new | "$@"', "--user=root:old", "user", "passwd", "root",
+                       "--interactive=false")
+        self.stele("--user=root:new", "put", "/c/a", "1")
+        self.assertEqual([each.wait(3 * PATIENCE_S) for each in wrappers], [2] * 4)
+        self.assertFalse(any(map(exists, children)))
+
+    def test_a_requested_stop_logs_nothing(self):
+        for name in "exec", "lock", "elect":
+            stack = self.follow(*WRAPPERS[name], "--", SERVER.parent / "stele",
+                                *WRAPPERS["register"], "--", "sh", "-c", WITH_DAEMON, name)
+            self.lines(name)
+            stack.terminate()
+            self.assertEqual((stack.wait(PATIENCE_S), self.read("log")), (143, ""))
 
     def test_a_waiter_that_is_signalled_twice_leaves_the_queue(self):
         self.put("l/holder", "")
@@ -186,34 +227,31 @@ class SupervisorTest(DeliveryCase):
         self.assertEqual(wrapper.wait(PATIENCE_S), 7)
         self.assertEqual(self.values("e/"), {})
 
-    def test_a_script_may_start_a_daemon_under_a_lock(self):
-        for flags, survives in ([], True), (["--end-leftovers"], False):
-            wrapper = self.follow("lock", "l", *flags, "--", "sh", "-c", "sleep 100 & echo $! >pid")
+    def test_a_wrapper_lasts_as_long_as_the_background_work_of_its_program(self):
+        work = ("trap 'echo reloaded >>$0' USR1; echo up >$0;"
+                "until [ -e $0.end ]; do sleep 0.05; done")
+        orphan = "(while [ -e /proc/$$ ]; do sleep 0.05; done; exec sh -c \"$1\" $0) &"
+        for name, claim in ("lock", "l/"), ("elect", "e/"), ("register", "/skydns/"), ("exec", ""):
+            wrapper = self.follow(*WRAPPERS[name], "--", "sh", "-c", orphan, name, work)
+            self.lines(name)
+            wrapper.send_signal(signal.SIGUSR1)
+            self.wait_for("reloaded", name)
+            self.assertTrue(not claim or self.values(claim), name)
+            (self.directory / f"{name}.end").touch()
             self.assertEqual(wrapper.wait(PATIENCE_S), 0)
-            self.assertEqual(exists(self.read("pid")), survives)
-            if survives:
-                os.kill(int(self.read("pid")), signal.SIGKILL)
 
-    def test_only_a_lock_ends_the_leftovers_of_a_failure(self):
-        script = ("trap 'echo reloaded >>$0' USR1;" + DAEMON +
-                  "; until [ -e $0.end ]; do sleep 0.05; done; exit $1")
-        for role, code in ("lock", 124), ("lock", 0), ("exec", 143), ("exec", 0), ("register", 3):
-            with self.subTest(name := f"{role}{code}"):
-                wrapper = self.follow(*WRAPPERS[role], "--", "sh", "-c", script, name, code)
-                child = self.lines(name)[0]
-                if code == 0:
-                    wrapper.send_signal(signal.SIGUSR1)
-                    self.wait_for("reloaded", name)
-                (self.directory / f"{name}.end").touch()
-                self.assertEqual(wrapper.wait(PATIENCE_S), code)
-                if survives := exists(child):
-                    os.kill(int(child), signal.SIGKILL)
-                self.assertEqual(survives, code == 0 or role != "lock")
+    def test_the_leftovers_of_a_failure_are_ended_and_those_of_a_success_on_request(self):
+        script = DAEMON + "; until [ -s $0 ]; do sleep 0.05; done; exit $1"
+        cases = [("lock", 0, "--end-leftovers"), ("elect", 124), ("exec", 143), ("register", 3)]
+        wrappers = [self.follow(*WRAPPERS[name], *flags, "--", "sh", "-c", script, name, code)
+                    for name, code, *flags in cases]
+        for wrapper, (name, code, *_) in zip(wrappers, cases):
+            self.assertEqual((wrapper.wait(PATIENCE_S), exists(self.read(name))), (code, False))
 
     def test_leftovers_may_finish_before_the_lock_is_released(self):
         script = "(while [ -e /proc/$$ ]; do sleep 0.05; done; sleep 0.2; echo done >$0) & exit 1"
-        for name in "lock", "elect":
-            wrapper = self.follow(*WRAPPERS[name], "--", "sh", "-c", script, name)
+        for name, words in WRAPPERS.items():
+            wrapper = self.follow(*words, "--", "sh", "-c", script, name)
             self.assertEqual((wrapper.wait(PATIENCE_S), self.read(name)), (1, "done\n"))
 
     def test_a_lock_ends_the_leftovers_of_a_script_that_exits_on_sighup(self):
@@ -237,12 +275,12 @@ class SupervisorTest(DeliveryCase):
                     "sh", "-c", 'setsid sh -c "$0"; true', child)
         self.wait_for("stopped", "child")
 
-    def test_closing_the_terminal_ends_a_wrapper_that_repeats(self):
-        for name, flag in ("elect", "--again"), ("exec", "--rollout=r"):
+    def test_closing_the_terminal_ends_a_wrapper(self):
+        for name, *flags in ["elect", "--again"], ["exec", "--rollout=r"], ["lock"], ["register"]:
             terminal, inner = pty.openpty()
             wrapper = self.launch(
                 "setsid", "--ctty", "env", "--default-signal", SERVER.parent / "stele",
-                *WRAPPERS[name], flag, "--", "sh", "-c", WITH_DAEMON, name, stdin=inner)
+                *WRAPPERS[name], *flags, "--", "sh", "-c", WITH_DAEMON, name, stdin=inner)
             os.close(inner)
             child = self.lines(name)[0]
             os.close(terminal)
@@ -263,23 +301,53 @@ class SupervisorTest(DeliveryCase):
         self.lines("led", 2)
         self.assertFalse(any(map(exists, children)))
 
-    def test_one_word_behind_the_dashes_is_a_proposal_as_in_etcdctl(self):
-        self.stele("elect", "e", "--ttl=1m", "--", "false", code=1)
+    def test_the_dashes_begin_a_program(self):
+        self.stele("elect", "e", "--", "false", code=1)
         self.assertEqual(self.stele("elect", "e", "me", "--", "echo", "ran"), "ran\n")
-        self.follow("elect", "e", "--", "-1")
+        self.follow("elect", "--", "e", "-1")
         self.wait_for("\n-1\n")
+
+    def test_a_flag_that_would_be_ignored_is_refused(self):
+        for words, text in [(["elect", "-l", "e", "--check=true"], "--check is for a candidate"),
+                            (["lock", "l", "--check=", "true"], "a check must be"),
+                            ([*WRAPPERS["register"], "--ttl=1500ms"], "whole seconds"),
+                            ([*WRAPPERS["register"], "--meta=a=1", "--meta=a=2"], "twice"),
+                            ([*WRAPPERS["exec"], "--min-healthy=1s", "true"], "needs --rollout"),
+                            ([*WRAPPERS["exec"], "--rollout=", "true"], "name of a rollout"),
+                            ([*WRAPPERS["exec"], "--once", "--signal=HUP", "true"], "no effect"),
+                            (["render", "--reload=", "t:out"], "--reload is empty"),
+                            (["rollout", "status", "--wait-timeout=1s"], "needs --wait"),
+                            (["put", "k", "a", "b"], "in quotes"), (["get", *"abc"], "one key")]:
+            self.assertIn(text, self.stele(*words, code=128))
         self.assertIn("half", self.stele("lock", "l", "--grace=6s", "true", code=128))
         self.assertIn("tcp://", self.stele("lock", "l", "--check=db:5432", "true", code=128))
 
-    def test_only_the_commands_of_earlier_releases_pass_the_password_by_default(self):
-        self.environment.update(ETCDCTL_USER="root:hunter2")
-        for name, words in WRAPPERS.items():
-            self.assertEqual("hunter2" in self.stele(*words, "--", "env"), name != "elect", name)
-            self.assertNotIn("hunter2", self.stele(*words, "--pass-credentials=false", "--", "env"))
-        self.assertIn("hunter2", self.stele(*WRAPPERS["elect"], "--pass-credentials", "--", "env"))
+    def test_the_password_is_passed_on_only_on_request(self):
+        self.environment.update(ETCDCTL_USER="root", STELE_PASSWORD="hunter2")
+        for words in WRAPPERS.values():
+            self.assertNotRegex(self.stele(*words, "--", "env"), "hunter2|ETCDCTL_USER")
+            self.assertIn("hunter2", self.stele(*words, "--pass-credentials", "--", "env"))
+        (self.directory / "t").write_text("text")
+        render = ["render", "--once", f"{self.directory}/t:{self.directory}/out",
+                  "--check=printenv STELE_PASSWORD"]
+        self.stele(*render, code=1)
+        self.stele(*render, "--pass-credentials")
+
+    def test_a_check_follows_redirects(self):
+        class Redirector(http.server.BaseHTTPRequestHandler):
+            def do_GET(self):
+                self.send_response(302 if self.path == "/" else 500)
+                self.send_header("Location", "/error")
+                self.end_headers()
+
+        server = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), Redirector))
+        threading.Thread(target=server.serve_forever, args=[0.01], daemon=True).start()
+        self.addCleanup(server.shutdown)
+        self.follow(*WRAPPERS["lock"], f"--check=http://127.0.0.1:{server.server_port}/")
+        self.wait_for("status 500")
 
     def test_checks_gate_the_leadership(self):
-        leader = self.follow(*WRAPPERS["elect"], *FAST, "--check=test -e ok", "--",
+        leader = self.follow(*WRAPPERS["elect"], *FAST, "--check=test -e ok", "--check=true", "--",
                              "sh", "-c", WITH_DAEMON, "led")
         self.wait_for("the check failed")
         self.assertEqual((self.values("e/"), self.read("led")), ({}, ""))

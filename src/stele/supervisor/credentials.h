@@ -1,0 +1,23 @@
+// What a long-running command does with its password or token: it keeps them from the programs that
+// it runs, and it ends when the store no longer accepts them.
+#pragma once
+
+#include <functional>
+
+#include "src/stele/supervisor/wakeups.h"
+
+namespace stele::supervisor {
+
+using Preparation = std::function<cli::Runner(cli::FlagSet&)>;
+
+// Adds --pass-credentials to a command. Without that flag, the variables with the user, password
+// and token are removed from the environment before the command runs, except under the name
+// etcdctl.
+Preparation WithholdingCredentials(Preparation prepare);
+
+// Calls Wakeups::Fail and returns true if `status` shows that this process can never log in again.
+// A missing permission or certificate does not count, because both can be supplied while it runs.
+bool EndIfLockedOut(const client::Caller& caller, const absl::Status& status,
+                    const Wakeups& wakeups);
+
+}  // namespace stele::supervisor
