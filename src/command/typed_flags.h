@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "src/command/exit_status.h"
 #include "src/command/session.h"
 
@@ -19,7 +20,7 @@ inline bool IsEtcdctl(const Session& session) {
 inline absl::Status RefuseFlags(const FlagSet& flags, const std::vector<std::string>& names,
                                 const std::string& why) {
   for (const std::string& name : names) {
-    if (flags.IsGiven(name)) return Failure(kExitBadArguments, "--" + name + " " + why);
+    if (flags.IsGiven(name)) return Failure(kExitBadArguments, absl::StrCat("--", name, " ", why));
   }
   return absl::OkStatus();
 }

@@ -108,8 +108,9 @@ class ExecCommand {
           "exec takes --prefix PREFIX -- COMMAND; for a container, use `stele fleet exec`");
     }
     STELE_TRY(feed_.Check(*flags_));
-    if (feed_.is_once)
+    if (feed_.is_once) {
       STELE_TRY(cli::RefuseFlags(*flags_, {"signal"}, "has no effect with --once"));
+    }
     ExecOptions options = options_;
     options.program.command = arguments;
     options.signal = SignalNamed(signal_);

@@ -49,8 +49,9 @@ void FeedOptions::AddServices(const std::string& of_domain, const std::set<std::
 
 absl::Status FeedOptions::Check(const cli::FlagSet& flags) const {
   for (const std::string& each : prefix) STELE_TRY(history::RefuseOpenPrefix(each));
-  if (!flags.IsGiven("rollout"))
+  if (!flags.IsGiven("rollout")) {
     return cli::RefuseFlags(flags, {"min-healthy"}, "needs --rollout NAME");
+  }
   if (prefix.empty() || is_once) {
     return cli::Failure(cli::kExitBadArguments, "--rollout needs --prefix, and excludes --once");
   }

@@ -42,8 +42,9 @@ std::string Renderer::ConfigIdOf(const Snapshot& snapshot) const {
   }
   // A delete leaves no revision, but removes a name or uncovers another layer.
   for (const auto& [name, value] : snapshot.keys) digests += Sha256Of(name);
-  for (const auto& [name, layer] : snapshot.layers)
+  for (const auto& [name, layer] : snapshot.layers) {
     absl::StrAppend(&digests, Sha256Of(name), layer);
+  }
   for (const stele::ServiceRecord& record : snapshot.services) {
     // Services that no template names must not cause a reload.
     if (!services.contains("") && !services.contains(record.service())) continue;

@@ -42,8 +42,9 @@ absl::Status RunCheck(const std::string& check, const text::Strings& variables,
   // The shell leads a process group. Background jobs in it would pile up with each check.
   script += "code=$?; trap '' TERM; kill -TERM -$$ 2>/dev/null; exit $code\n";
   const absl::Status status = stele::RunProgramOn(script, {"sh"}, timeout).status();
-  if (absl::IsUnknown(status))
+  if (absl::IsUnknown(status)) {
     return WithPublicReason(status, "its command has exited with an error");
+  }
   return status;
 }
 

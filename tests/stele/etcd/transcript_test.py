@@ -37,7 +37,6 @@ class Basics(Transcript):
                       ["--sort-by", "key", "--order", "ascend"], ["--consistency", "s"],
                       ["--print-value-only"], ["--hex"], ["--hex", "--keys-only"], ["--rev", "4"]):
             self.same("get", "", "--prefix", *words)
-        self.same("get", "a", "b", "c")
         self.same("get", "a", "--rev=-1")
         self.same("--hex", "put", "a", "2", "--prev-kv")
 

@@ -33,8 +33,9 @@ ServiceSurvey SurveyOf(const std::vector<Placed>& instances) {
     }
     if (kind == Kind::kCrashed) survey.keys.Set({kHealthRoot + key + kExpectedSuffix, report});
     if (kind <= Kind::kDrained) survey.keys.Set({kHealthRoot + key, report, 1, 1, 7});
-    if (kind == Kind::kDrained)
+    if (kind == Kind::kDrained) {
       survey.keys.Set({kHealthRoot + key + kDrainSuffix, EncodeDrain({})});
+    }
   }
   survey.instances = JudgeInstances(survey.keys, survey.problems);
   return survey;

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <array>
 #include <csignal>
 
 namespace stele::supervisor {
@@ -22,7 +23,7 @@ struct Started {
   Facts facts = {absl::ZeroDuration(), {ClaimState::kHeld, absl::Seconds(10), absl::Seconds(10)}};
 };
 
-constexpr Role kWrappers[] = {Role::kLock, Role::kElect, Role::kExec, Role::kRegister};
+constexpr std::array kWrappers = {Role::kLock, Role::kElect, Role::kExec, Role::kRegister};
 
 // A record is removed before its program gets a signal.
 Orders StepPastRecord(Started& run, Role role, int signal) {

@@ -140,7 +140,7 @@ class SupervisorTest(DeliveryCase):
                                    "lock", "l", "--user=app", *reader)
         self.assertEqual(output, "got line\n")
 
-    def test_under_the_name_etcdctl_a_lock_is_that_of_etcd(self):
+    def test_under_the_name_etcdctl_the_behaviour_is_that_of_etcd(self):
         etcdctl = self.directory / "etcdctl"
         etcdctl.symlink_to(SERVER.parent.resolve() / "stele")
         self.environment.update(ETCDCTL_USER="root:hunter2")
@@ -149,6 +149,8 @@ class SupervisorTest(DeliveryCase):
         self.assertEqual(self.output_of('echo line | ("$@"; cat)', "lock", "l", "--", "sh", "-c",
                                         script, program=etcdctl), ("root:hunter2\nline\n", ""))
         os.kill(int(self.read("pid")), signal.SIGKILL)
+        self.assertEqual(self.output_of('"$1" put k a b; "$1" get k l m', program=etcdctl),
+                         ("OK\nk\na\n", ""))
         self.launch(etcdctl, "elect", "e", "--", "-1", stdout=subprocess.DEVNULL)
         self.eventually(lambda: list(self.values("e/").values()) == [b"-1"])
 
@@ -167,11 +169,11 @@ class SupervisorTest(DeliveryCase):
         commands = [[*WRAPPERS[name], "--", "sh", "-c", WITH_DAEMON, name]
                     for name in ("exec", "register")]
         commands += [["render", "--prefix=/c/", "--allow-empty", "t:render"],
-                     ["service", "watch", "web"]]
+                     ["service", "watch", "web", "--all"]]
         wrappers = [self.follow("--user=root:old", *words) for words in commands]
         children = self.lines("exec") + self.lines("register")
         self.lines("render")
-        self.wait_for("+ 192.0.2.1:80")
+        self.wait_for("ready 192.0.2.1:80")
         self.output_of('echo new | "$@"', "--user=root:old", "user", "passwd", "root",
                        "--interactive=false")
         self.stele("--user=root:new", "put", "/c/a", "1")
