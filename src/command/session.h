@@ -76,7 +76,7 @@ class Session {
 
   const GlobalFlags& flags() const { return flags_; }
   Format format() const { return format_; }
-  // By $STELE_ETCDCTL_OUTPUT.
+  // By $STELE_ETCDCTL_OUTPUT, or else by the name of the program.
   static OutputRelease output_release();
 
   // Refuses the formats that a command cannot be printed in.
