@@ -15,6 +15,7 @@
 #include "src/command/go_text.h"
 #include "src/command/own_connection.h"
 #include "src/command/runner.h"
+#include "src/command/typed_flags.h"
 #include "src/stele/etcd/kv_requests.h"
 
 namespace stele::cli {
@@ -101,7 +102,7 @@ absl::Status Add(const MemberFlags& flags, Session& session, const Arguments& ar
   auto client = Begin(session);
   if (!client.ok()) return client.status();
   const bool is_secure = HasOwnAuthorities(session, *client);
-  if (is_secure && !flags.learner && &session.behavior() != &server::kUnderEtcdName) {
+  if (is_secure && !flags.learner && !IsEtcdctl(session)) {
     return Failure(kExitError,
                    "nothing was changed: this voter would lack the cluster's certificates, and "
                    "could not join; run `stele member invite` instead");
