@@ -136,7 +136,7 @@ class TourTest(MembersTest):
     def test_history(self):
         self.follow("README.md")
         self.follow("docs/history.md", "Find and undo a bad change")
-        self.assertIn("-2\n+20\nReverted 1 key", self.output(
+        self.assertIn("change /config/db/pool\nReverted 1 key", self.output(
             "stele revert --prefix /config/ --to <the revision with 20> --yes"))
 
     def test_quick_start(self):

@@ -9,7 +9,6 @@
 #include "absl/strings/str_cat.h"
 #include "src/base/text/printable.h"
 #include "src/command/archive_reads.h"
-#include "src/stele/history/paired_secrets.h"
 
 namespace stele::console {
 namespace {
@@ -52,9 +51,7 @@ absl::StatusOr<stelepb::HistoryResponse> HistoryByRanges(const client::Caller& c
   return history;
 }
 
-Json ChangeJson(const client::Caller& caller, const stelepb::Change& change,
-                values::ViewOptions view) {
-  history::NotePairedSecret(&caller, change, view);
+Json ChangeJson(const stelepb::Change& change, const values::ViewOptions& view) {
   client::KeyChange sides;
   if (change.has_prev_kv()) sides.before = change.prev_kv();
   if (change.type() != stelepb::Change::DELETE) sides.after = change.kv();
@@ -91,7 +88,7 @@ Answer ReadHistory(const client::Caller& caller, Fields& fields) {
   if (!history.ok()) return history.status();
   Json changes = Json::array();
   for (const stelepb::Change& change : history->changes()) {
-    changes.push_back(ChangeJson(caller, change, view));
+    changes.push_back(ChangeJson(change, view));
   }
   return Json{{"changes", std::move(changes)},
               {"next_page", Encoded(history->next_page())},

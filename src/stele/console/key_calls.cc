@@ -11,7 +11,6 @@
 #include "absl/strings/match.h"
 #include "src/base/status_macros.h"
 #include "src/command/archive_reads.h"
-#include "src/stele/history/paired_secrets.h"
 #include "src/stele/history/point.h"
 #include "src/stele/values/json_text.h"
 
@@ -170,13 +169,12 @@ Answer LookUpKey(const client::Caller& caller, Fields& fields) {
 Answer ReadKey(const client::Caller& caller, Fields& fields) {
   const client::KeyRange range = client::KeyRange::One(fields.Range().key);
   const std::int64_t revision = fields.Number("revision");
-  values::ViewOptions options = fields.View();
+  const values::ViewOptions options = fields.View();
   if (!fields.status().ok()) return fields.status();
   const auto read = client::RangeWithArchive(caller, client::GetOf(range, {.revision = revision}));
   if (!read.ok()) return client::ExplainRevisionError(caller, range, revision, read.status());
   const mvccpb::KeyValue& kv =
       read->kvs().empty() ? mvccpb::KeyValue::default_instance() : read->kvs(0);
-  history::NotePairedSecret(&caller, kv, options);
   const values::View view = values::ViewOf(kv.key(), kv.value(), options);
   const bool is_json = view.form == values::Form::kJson && !view.is_masked;
   return Json{{"exists", !read->kvs().empty()},

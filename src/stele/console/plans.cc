@@ -10,7 +10,6 @@
 #include "src/base/status_macros.h"
 #include "src/command/grants.h"
 #include "src/stele/history/command_parts.h"
-#include "src/stele/history/paired_secrets.h"
 #include "src/stele/history/point.h"
 #include "src/stele/values/json_text.h"
 
@@ -48,10 +47,7 @@ Json Plans::Offer(client::ChangePlan plan, const values::ViewOptions& view) {
   for (std::size_t i = 0; i < kKeysPreviewed; ++i) {
     if (i < plan.changes.size()) {
       const client::KeyChange& change = plan.changes[i];
-      values::ViewOptions options = view;
-      history::NotePairedSecret(&caller_, change, options);
-      Json& shown =
-          preview["changes"].emplace_back(DiffJson(change, {"now", "afterwards"}, options));
+      Json& shown = preview["changes"].emplace_back(DiffJson(change, {"now", "afterwards"}, view));
       shown["type"] = !change.before ? "create" : change.after ? "update" : "delete";
     }
     if (i < plan.skipped.size()) preview["skipped"].push_back(Encoded(plan.skipped[i]));

@@ -31,9 +31,6 @@ Condition WithoutSecrets(Condition condition, const Configuration& running) {
   text::StringMap masks;
   for (const auto& [name, value] : keys) {
     if (values::IsSecretKey(name)) masks[value] = values::kMask;
-    for (const std::string& paired : values::SecretsNamedBy(name, value)) {
-      if (keys.contains(paired)) masks[keys.at(paired)] = values::kMask;
-    }
   }
   condition.reason = values::MaskText(absl::StrReplaceAll(condition.reason, masks));
   return condition;

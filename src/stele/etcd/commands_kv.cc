@@ -13,7 +13,6 @@
 #include "src/stele/etcd/advice.h"
 #include "src/stele/etcd/kv_requests.h"
 #include "src/stele/history/command_parts.h"
-#include "src/stele/history/paired_secrets.h"
 #include "src/stele/history/point.h"
 
 namespace stele::cli {
@@ -42,14 +41,13 @@ struct DecodeFlags {
   std::string descriptors;
 };
 
-absl::Status DecodeValues(const client::Caller& caller, const DecodeFlags& flags,
-                          etcdserverpb::RangeResponse& response) {
+absl::Status DecodeValues(const DecodeFlags& flags, etcdserverpb::RangeResponse& response) {
   if (!flags.decodes) return absl::OkStatus();
   const auto schema = history::LoadSchema(flags.descriptors);
   if (!schema.ok()) return schema.status();
-  values::ViewOptions options = {.decodes = true, .masks = !flags.shows_secrets, .schema = *schema};
+  const values::ViewOptions options = {
+      .decodes = true, .masks = !flags.shows_secrets, .schema = *schema};
   for (mvccpb::KeyValue& kv : *response.mutable_kvs()) {
-    history::NotePairedSecret(&caller, kv, options);
     kv.set_value(values::ViewOf(kv.key(), kv.value(), options).Text());
     if (kv.value().ends_with('\n')) kv.mutable_value()->pop_back();
   }
@@ -95,8 +93,7 @@ absl::Status Get(const GetFlags& flags, const DecodeFlags& decoding, Session& se
     return KeyFailure(session, response.status(),
                       {{KeyGrant::Access::kRead, {request->key(), request->range_end()}}});
   }
-  if (absl::Status decoded = DecodeValues(caller, decoding, *response); !decoded.ok())
-    return decoded;
+  if (absl::Status decoded = DecodeValues(decoding, *response); !decoded.ok()) return decoded;
   const std::string text = session.MakePrinter(flags.values_only)->Range(*response);
   decoding.decodes ? Session::Write(text) : WriteRaw(text);
   return absl::OkStatus();

@@ -1,5 +1,7 @@
 #include "src/stele/history/change_printer.h"
 
+#include <unistd.h>
+
 #include <cstddef>
 #include <cstdlib>
 
@@ -8,7 +10,6 @@
 #include "src/base/text/printable.h"
 #include "src/base/text/text_file.h"
 #include "src/command/result.h"
-#include "src/stele/history/paired_secrets.h"
 
 namespace stele::history {
 namespace {
@@ -22,24 +23,29 @@ cli::Colour HunkColour(std::string_view line) {
 
 }  // namespace
 
+bool IsPersonLooking(bool shows_secrets) {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing sets the environment
+  const bool is_pipeline = std::getenv("CI") != nullptr;
+  return shows_secrets || (cli::OutputIsTerminal() && ::isatty(STDERR_FILENO) != 0 && !is_pipeline);
+}
+
 void ViewFlags::Register(cli::FlagSet& flags) {
-  flags.AddSwitchOrValue(
-      "decode", &decode_,
-      "Show JSON and Kubernetes objects field by field, and mask secrets; auto: on a terminal");
-  flags.Add("show-secrets", &shows_secrets_, "Do not mask passwords and Kubernetes Secrets");
-  flags.Add("no-values", &hides_values_, "List the keys that change, and print no value at all");
+  flags.AddSwitchOrValue("decode", &decode_,
+                         "Show JSON and Kubernetes objects field by field; auto: on a terminal");
+  flags.Add("show-secrets", &shows_secrets_,
+            "Print values unmasked, also into a pipe, in CI and as JSON");
+  flags.Add("no-values", &hides_values_, "Print only the keys, also on a terminal");
   RegisterDescriptors(flags, &descriptors_);
 }
 
-absl::StatusOr<values::ViewOptions> ViewFlags::Options(PipedView piped) const {
+absl::StatusOr<values::ViewOptions> ViewFlags::Options() const {
   if (decode_ != "auto" && decode_ != "true" && decode_ != "false") {
     return cli::Failure(cli::kExitBadArguments, "--decode must be true, false or auto");
   }
-  values::ViewOptions view = {.hides_values = hides_values_};
-  view.decodes = decode_ == "true" ||
-                 (decode_ == "auto" && (piped == PipedView::kDecoded || cli::OutputIsTerminal()));
-  view.masks = !shows_secrets_ && (view.decodes || piped != PipedView::kStored);
-  view.warns_of_secrets = !shows_secrets_ && !view.masks;
+  values::ViewOptions view = {
+      .decodes = decode_ == "true" || (decode_ == "auto" && cli::OutputIsTerminal()),
+      .masks = !shows_secrets_,
+      .hides_values = hides_values_ || !IsPersonLooking(shows_secrets_)};
   if (!view.decodes) return view;
   STELE_TRY_ASSIGN(const auto schema, LoadSchema(descriptors_));
   view.schema = schema;
@@ -70,28 +76,12 @@ const char* VerbOf(const client::KeyChange& change) {
   return change.after ? "change" : "delete";
 }
 
-void WarnOfUnmaskedSecret(const mvccpb::KeyValue& kv, const values::ViewOptions& view) {
-  static bool has_warned = false;
-  if (has_warned || !view.warns_of_secrets || view.hides_values || kv.value().empty() ||
-      !values::ViewOf(kv.key(), kv.value(), {.masks = true}).is_masked) {
-    return;
-  }
-  has_warned = true;
-  cli::Warn(absl::StrCat(text::Printable(kv.key()),
-                         " seems to hold a secret, which this output does not mask; for a log, "
-                         "give --decode or --no-values"));
-}
-
-void PrintChange(const client::Caller* caller, const client::KeyChange& change,
-                 const DiffLabels& labels, values::ViewOptions& view) {
+void PrintChange(const client::KeyChange& change, const DiffLabels& labels,
+                 const values::ViewOptions& view) {
   if (view.hides_values) {
     return cli::Tell(absl::StrCat(VerbOf(change), " ", text::Printable(change.key()), "\n"));
   }
-  NotePairedSecret(caller, change, view);
   const std::string diff = UnifiedDiff(change, labels, view);
-  for (const auto& side : {&change.before, &change.after}) {
-    if (*side) WarnOfUnmaskedSecret(**side, view);
-  }
   const std::size_t hunks = diff.find('\n', diff.find('\n') + 1) + 1;
   cli::Tell(diff.substr(0, hunks), [](std::string_view /*line*/) { return cli::Colour::kBold; });
   cli::Tell(diff.substr(hunks), HunkColour);

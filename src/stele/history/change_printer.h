@@ -1,7 +1,6 @@
 // The one way in which commands show a change of a key, and the flags that control it.
 #pragma once
 
-#include <cstdint>
 #include <memory>
 #include <string>
 
@@ -10,19 +9,15 @@
 
 namespace stele::history {
 
-// What a command prints if its output is not a terminal, and --decode is not given. Each keeps the
-// form that scripts of earlier releases parse.
-enum class PipedView : std::uint8_t {
-  kStored,   // for commands that only read, as `get` does
-  kMasked,   // the least for every command that changes keys
-  kDecoded,  // and masked
-};
+// Whether values may be printed: the user has given --show-secrets, or both outputs are a terminal
+// and $CI is not set. Any other output may be a log, and no name or shape tells a secret for sure.
+bool IsPersonLooking(bool shows_secrets);
 
 // --decode, --show-secrets, --no-values and --descriptors.
 class ViewFlags {
  public:
   void Register(cli::FlagSet& flags);
-  absl::StatusOr<values::ViewOptions> Options(PipedView piped = PipedView::kStored) const;
+  absl::StatusOr<values::ViewOptions> Options() const;
 
  private:
   std::string decode_ = "auto";
@@ -39,12 +34,8 @@ absl::StatusOr<std::shared_ptr<const values::Schema>> LoadSchema(std::string pat
 // "create", "change" or "delete".
 const char* VerbOf(const client::KeyChange& change);
 
-// Warns, once in a command, that a value in a pipe would have been masked on a terminal.
-void WarnOfUnmaskedSecret(const mvccpb::KeyValue& kv, const values::ViewOptions& view);
-
-// Prints the diff, or only the key. `caller` is asked whether another key names this one as a
-// secret; without one, every key that may have such a name is masked.
-void PrintChange(const client::Caller* caller, const client::KeyChange& change,
-                 const DiffLabels& labels, values::ViewOptions& view);
+// Prints the diff, or only the key.
+void PrintChange(const client::KeyChange& change, const DiffLabels& labels,
+                 const values::ViewOptions& view);
 
 }  // namespace stele::history

@@ -15,7 +15,6 @@
 #include "src/command/result.h"
 #include "src/stele/history/command_parts.h"
 #include "src/stele/history/commands.h"
-#include "src/stele/history/paired_secrets.h"
 #include "src/stele/history/plan_review.h"
 #include "src/stele/values/json_text.h"
 #include "src/stele/values/kubernetes.h"
@@ -110,7 +109,7 @@ class EditCommand {
       return cli::Failure(cli::kExitBadArguments, "name one key");
     }
     STELE_TRY(CheckMessage(message_));
-    STELE_TRY_ASSIGN(const values::ViewOptions view, view_.Options(PipedView::kMasked));
+    STELE_TRY_ASSIGN(const values::ViewOptions view, view_.Options());
     const std::string& key = arguments[0];
     client::ChangePlan plan;
     plan.message = message_;
@@ -159,12 +158,11 @@ class EditCommand {
 
  private:
   static absl::Status Save(const client::Caller& caller, const client::ChangePlan& plan,
-                           values::ViewOptions view) {
-    NotePairedSecret(&caller, plan.changes[0], view);
+                           const values::ViewOptions& view) {
     const absl::StatusOr<std::int64_t> revision = client::CommitPlan(caller, plan);
     const std::string read_at = absl::StrCat("revision ", plan.revision);
     if (revision.ok()) {
-      PrintChange(&caller, plan.changes[0], {read_at, absl::StrCat("revision ", *revision)}, view);
+      PrintChange(plan.changes[0], {read_at, absl::StrCat("revision ", *revision)}, view);
       cli::PrintResult(absl::StrCat("Saved in revision ", *revision, ".\n"),
                        PlanJson(plan, {*revision}));
       const std::string lost = LostMessageWarning(caller, plan, *revision);
@@ -174,7 +172,7 @@ class EditCommand {
       client::KeyChange theirs{.before = plan.changes[0].before, .after = std::nullopt};
       if (const mvccpb::KeyValue* kv = reader.Peek()) theirs.after = *kv;
       if (reader.status().ok() && (theirs.before || theirs.after)) {
-        PrintChange(&caller, theirs, {read_at, "another client's change"}, view);
+        PrintChange(theirs, {read_at, "another client's change"}, view);
       }
     }
     return cli::WithGrantAdvice(revision.status(),

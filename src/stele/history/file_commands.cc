@@ -108,7 +108,7 @@ class ApplyCommand {
 
   absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
                    const Arguments& arguments) const {
-    STELE_TRY_ASSIGN(Review review, review_.Begin(/*decodes=*/checks_ || has_prefix()));
+    STELE_TRY_ASSIGN(Review review, review_.Begin());
     if (paths_.size() + arguments.size() != 1) {
       return cli::Failure(cli::kExitBadArguments,
                           "name one file with -f; for several files, run apply once for each");
@@ -126,13 +126,12 @@ class ApplyCommand {
     if (waits) STELE_TRY(waiter_.check_access(caller, awaited, {grant}));
     absl::StatusOr<client::ChangePlan> plan = Plan(caller, source);
     if (!plan.ok()) return cli::WithGrantAdvice(SuggestBatches(plan.status()), {grant});
-    review.view.secret_keys = PairedSecrets(file, *plan);
     plan->message = review_.message();
     review.verb = "apply";
     review.past_verb = "Applied";
     review.target = SourceName(path);
     review.skip_reason = "it has a lease";
-    if (checks_) return Check(caller, *plan, review);
+    if (checks_) return Check(*plan, review);
     if (has_prefix() && file.prefix.empty() && prunes_) {
       // As with --prefix "$UNSET".
       review_.RequireConfirmation(
@@ -159,30 +158,14 @@ class ApplyCommand {
                                    const std::vector<std::int64_t>& written, const Review& review) {
     if (written.empty()) return "";
     const std::string keys =
-        absl::StrCat(" --prefix ", cli::AsArgument(prefix),
-                     review.view.hides_values ? " --no-values" : "", cli::OwnConnectionWords());
+        absl::StrCat(" --prefix ", cli::AsArgument(prefix), cli::OwnConnectionWords());
     if (written.size() == 1) return absl::StrCat("stele undo ", written[0], keys);
     return absl::StrCat("stele revert --to ", former_revision, " --batch-size ", review.batch_size,
                         keys);
   }
 
   static std::string Masked(const std::string& message, const values::ViewOptions& view) {
-    if (const std::size_t place_end = message.find(": ");
-        view.hides_values && place_end != std::string::npos) {
-      return message.substr(0, place_end) +
-             ": to see the problem, use --dry-run without --no-values";
-    }
     return view.masks ? text::WithoutValues(message, values::kMask) : message;
-  }
-
-  // The old name counts too, because the items of a list move.
-  static std::set<std::string> PairedSecrets(const KeyFile& file, const client::ChangePlan& plan) {
-    std::set<std::string> keys;
-    for (const auto& [key, value] : file.values) keys.merge(values::SecretsNamedBy(key, value));
-    for (const client::KeyChange& change : plan.changes) {
-      if (change.before) keys.merge(values::SecretsNamedBy(change.key(), change.before->value()));
-    }
-    return keys;
   }
 
   absl::StatusOr<KeySource> Read(const std::string& path, const values::ViewOptions& view) const {
@@ -203,9 +186,8 @@ class ApplyCommand {
                         Masked(std::string(source.status().message()), view));
   }
 
-  static absl::Status Check(const client::Caller& caller, const client::ChangePlan& plan,
-                            const Review& review) {
-    PrintPlan(caller, plan, review);
+  static absl::Status Check(const client::ChangePlan& plan, const Review& review) {
+    PrintPlan(plan, review);
     cli::PrintResult("", PlanJson(plan, {}));
     if (plan.changes.empty()) return absl::OkStatus();
     return absl::FailedPreconditionError(absl::StrCat("the store differs from ", review.target,

@@ -17,7 +17,6 @@
 #include "src/stele/history/command_parts.h"
 #include "src/stele/history/commands.h"
 #include "src/stele/history/open_prefix.h"
-#include "src/stele/history/paired_secrets.h"
 #include "src/stele/history/partial_history.h"
 #include "src/stele/history/plan_review.h"
 #include "src/stele/history/point.h"
@@ -38,23 +37,15 @@ std::string UserText(const stelepb::Change& change) {
   return change.time_ms() == 0 ? "unknown" : "-";
 }
 
-// A short value itself, or the size of a long one.
-std::string ValueText(const stelepb::Change& change) {
-  constexpr std::int64_t kShownBytesMax = 48;
-  const std::string& value = change.kv().value();
-  const bool is_short = change.value_size() <= kShownBytesMax && IsPlainText(value) &&
-                        value.find('\n') == std::string::npos;
-  return is_short ? value : absl::StrCat("(", change.value_size(), " bytes)");
-}
-
-// The same for text in any script, with secrets masked and Kubernetes objects named.
-std::string DecodedValueText(const stelepb::Change& change, const values::ViewOptions& options) {
+// A short value itself, or else its size and the kind of a Kubernetes object.
+std::string ValueText(const stelepb::Change& change, const values::ViewOptions& options) {
+  if (change.type() == stelepb::Change::DELETE) return "";
+  if (options.hides_values) return absl::StrCat("(", change.value_size(), " bytes)");
   constexpr std::ptrdiff_t kShownCharactersMax = 48;
   const std::string& value = change.kv().value();
   const auto characters = std::ranges::count_if(value, [](char c) { return (c & 0xc0) != 0x80; });
   if (characters <= kShownCharactersMax && text::Printable(value) == value) {
-    const values::View view = values::ViewOf(
-        change.kv().key(), value, {.masks = options.masks, .secret_keys = options.secret_keys});
+    const values::View view = values::ViewOf(change.kv().key(), value, {.masks = options.masks});
     return std::string(absl::StripSuffix(view.Text(), "\n"));
   }
   const std::string kind = values::HasKubernetesMagic(value)
@@ -63,21 +54,20 @@ std::string DecodedValueText(const stelepb::Change& change, const values::ViewOp
   return absl::StrCat("(", kind, kind.empty() ? "" : ", ", change.value_size(), " bytes)");
 }
 
-std::string ValueCell(const stelepb::Change& change, const values::ViewOptions& options) {
-  if (options.hides_values) return absl::StrCat("(", change.value_size(), " bytes)");
-  return options.decodes ? DecodedValueText(change, options) : ValueText(change);
+// JSON has values only as they are stored, and so only with --show-secrets.
+bool HasValuesInJson(const values::ViewOptions& options) {
+  return !options.hides_values && !options.masks;
 }
 
-// JSON has values as they are stored, unless --no-values is given.
 cli::Json KeyValueJson(mvccpb::KeyValue kv, const values::ViewOptions& options) {
-  if (options.hides_values) kv.clear_value();
+  if (!HasValuesInJson(options)) kv.clear_value();
   return cli::ToJson(kv);
 }
 
 // The protobuf message has bytes in base64 and enums as numbers, so with --decode the same facts
 // follow as text.
 std::string ChangeJson(stelepb::Change change, const values::ViewOptions& options) {
-  if (options.hides_values) {
+  if (!HasValuesInJson(options)) {
     change.mutable_kv()->clear_value();
     if (change.has_prev_kv()) change.mutable_prev_kv()->clear_value();
   }
@@ -96,7 +86,7 @@ class HistoryTable {
   void Add(const stelepb::Change& change, const values::ViewOptions& options) {
     const std::string revision = absl::StrCat(change.kv().mod_revision());
     rows_.push_back({revision, client::OutputTimeText(change.time_ms()), UserText(change),
-                     ChangeText(change), change.kv().key(), ValueCell(change, options)});
+                     ChangeText(change), change.kv().key(), ValueText(change, options)});
     if (change.message().empty() || revision == revision_with_message_) return;
     if (revision_with_message_.empty()) rows_.front().emplace_back("MESSAGE");
     revision_with_message_ = revision;
@@ -112,8 +102,7 @@ class HistoryTable {
   std::string revision_with_message_;  // the last one
 };
 
-void PrintAsDiff(const client::Caller* caller, const stelepb::Change& change,
-                 values::ViewOptions& options) {
+void PrintAsDiff(const stelepb::Change& change, const values::ViewOptions& options) {
   const std::int64_t revision = change.kv().mod_revision();
   client::KeyChange sides;
   if (change.has_prev_kv()) sides.before = change.prev_kv();
@@ -128,19 +117,17 @@ void PrintAsDiff(const client::Caller* caller, const stelepb::Change& change,
   if (change.type() != stelepb::Change::CREATE && !sides.before) {
     cli::Session::Write("The version before it is compacted.\n");
   } else {
-    PrintChange(caller, sides,
+    PrintChange(sides,
                 {absl::StrCat("revision ", revision - 1), absl::StrCat("revision ", revision)},
                 options);
   }
   cli::Session::Write("\n");
 }
 
-void ShowChange(const client::Caller* caller, const stelepb::Change& change, bool is_json,
-                bool shows_diffs, values::ViewOptions view, HistoryTable* table) {
+void ShowChange(const stelepb::Change& change, bool is_json, bool shows_diffs,
+                const values::ViewOptions& view, HistoryTable* table) {
   if (is_json) return cli::Session::Write(ChangeJson(change, view));
-  if (shows_diffs) return PrintAsDiff(caller, change, view);
-  WarnOfUnmaskedSecret(change.kv(), view);
-  NotePairedSecret(caller, change, view);
+  if (shows_diffs) return PrintAsDiff(change, view);
   table->Add(change, view);
 }
 
@@ -196,7 +183,7 @@ class HistoryCommand {
         return client::FutureRevisionError(since, page->header().revision());
       }
       for (const stelepb::Change& change : page->changes()) {
-        ShowChange(&caller, change, is_json, shows_diffs_, view, &table);
+        ShowChange(change, is_json, shows_diffs_, view, &table);
       }
       if (!page->archive_note().empty()) std::cerr << text::Printable(page->archive_note()) << "\n";
       shown += page->changes_size();
@@ -275,11 +262,10 @@ class DiffCommand {
         if (change.after) line["after"] = KeyValueJson(*change.after, view);
         cli::Session::Write(cli::Serialize(line) + "\n");
       } else {
-        values::ViewOptions options = view;
-        PrintChange(&caller, change,
+        PrintChange(change,
                     {absl::StrCat("revision ", before.revision()),
                      absl::StrCat("revision ", after.revision())},
-                    options);
+                    view);
       }
       return absl::OkStatus();
     });
@@ -319,7 +305,7 @@ class RevertCommand {
 
   absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
                    const Arguments& arguments) const {
-    STELE_TRY_ASSIGN(Review review, review_.Begin(/*decodes=*/false));
+    STELE_TRY_ASSIGN(Review review, review_.Begin());
     STELE_TRY_ASSIGN(const client::KeyRange range, keys_.Range(arguments));
     const absl::StatusOr<client::Target> to =
         client::ResolveTarget(caller, range, to_, client::LocalZone());
@@ -357,7 +343,7 @@ void PrintChanges(const std::vector<stelepb::Change>& changes, bool is_json, boo
                   const values::ViewOptions& view) {
   HistoryTable table;
   for (const stelepb::Change& change : changes) {
-    ShowChange(/*caller=*/nullptr, change, is_json, shows_diffs, view, &table);
+    ShowChange(change, is_json, shows_diffs, view, &table);
   }
   table.Print();
 }
@@ -367,11 +353,13 @@ std::vector<cli::Command> HistoryCommands() {
       {"history", "<key>", "Shows who changed a key or a prefix, and when",
        "  stele history /config/db/host\n"
        "  stele history --prefix /config/ --since 1h --diff\n"
-       "  stele history /registry/deployments/default/web --diff --decode | less\n",
+       "  stele history /registry/deployments/default/web --diff\n\n"
+       "A pipe or a log gets no values, unless --show-secrets is given.\n",
        Prepare<Advising<HistoryCommand, cli::KeyGrant::Access::kRead>>},
       {"diff", "<key> --from <revision or time>", "Shows how a key or a prefix has changed",
        "  stele diff --prefix /config/ --from 10m\n"
-       "  stele diff --prefix /config/ --from 1040 --to \"2026-12-24 14:00\"\n",
+       "  stele diff --prefix /config/ --from 1040 --to \"2026-12-24 14:00\"\n\n"
+       "A pipe or a log gets only the keys, unless --show-secrets is given.\n",
        Prepare<Advising<DiffCommand, cli::KeyGrant::Access::kRead>>},
       {"revert", "<key> --to <revision or time>", "Restores earlier values of a key or a prefix",
        "  stele revert --prefix /config/ --to 10m\n\n"

@@ -54,7 +54,7 @@ absl::Status CommitInOneRevision(const client::Caller& caller, const client::Cha
   absl::Status refusal =
       checks ? SuggestBatches(client::CheckPlan(caller, plan)) : absl::OkStatus();
   if (absl::IsResourceExhausted(refusal) && IsLarge(plan)) return refusal;
-  PrintPlan(caller, plan, review);
+  PrintPlan(plan, review);
   if (!refusal.ok()) return refusal;
   const absl::StatusOr<bool> writes = MayWrite(review, PlanSummary(plan));
   if (!writes.value_or(false)) return writes.status();
@@ -73,7 +73,7 @@ absl::Status CommitInBatches(const client::Caller& caller, client::ChangePlan pl
                              const Review& review, std::vector<std::int64_t>& written) {
   const std::string summary = PlanSummary(plan);
   const std::int64_t total = std::ssize(plan.changes);
-  PrintPlan(caller, plan, review);
+  PrintPlan(plan, review);
   std::optional<cli::Progress> progress(std::in_place, "checking", total);
   const auto batches =
       client::Batches::Split(caller, std::move(plan), review.batch_size,
@@ -126,14 +126,13 @@ void ReviewFlags::Register(cli::FlagSet& flags, const std::string& yes) {
   view_.Register(flags);
 }
 
-absl::StatusOr<Review> ReviewFlags::Begin(bool decodes) const {
+absl::StatusOr<Review> ReviewFlags::Begin() const {
   STELE_TRY(CheckMessage(message_));
   if (batch_size_ < 0 || std::cmp_greater(batch_size_, client::kPlannedKeysMax)) {
     return cli::Failure(cli::kExitBadArguments,
                         absl::StrCat("--batch-size must be from 1 to ", client::kPlannedKeysMax));
   }
-  STELE_TRY_ASSIGN(const values::ViewOptions view,
-                   view_.Options(decodes ? PipedView::kDecoded : PipedView::kMasked));
+  STELE_TRY_ASSIGN(const values::ViewOptions view, view_.Options());
   Review review;
   review.is_dry_run = is_dry_run_;
   review.view = view;
@@ -166,11 +165,10 @@ void ExplainLeases(const client::ChangePlan& plan, bool includes_leased, Review*
       " with a lease", includes_leased ? "" : "; --include-leased reverts such keys too", ".\n");
 }
 
-void PrintPlan(const client::Caller& caller, const client::ChangePlan& plan, const Review& review) {
+void PrintPlan(const client::ChangePlan& plan, const Review& review) {
   const DiffLabels labels{absl::StrCat("now, revision ", plan.revision), review.target};
   const std::size_t shown = std::min(plan.changes.size(), client::kPlannedKeysMax);
-  values::ViewOptions view = review.view;
-  for (std::size_t i = 0; i < shown; ++i) PrintChange(&caller, plan.changes[i], labels, view);
+  for (std::size_t i = 0; i < shown; ++i) PrintChange(plan.changes[i], labels, review.view);
   if (shown < plan.changes.size()) {
     cli::Tell(absl::StrCat(plan.changes.size() - shown, " more keys are not shown.\n"));
   }
@@ -201,7 +199,7 @@ absl::StatusOr<std::vector<std::int64_t>> ReviewAndCommit(const client::Caller& 
   text::Json json = PlanJson(plan, {});
   absl::Status status;
   if (plan.changes.empty()) {
-    PrintPlan(caller, plan, review);
+    PrintPlan(plan, review);
   } else if (review.batch_size == 0) {
     status = CommitInOneRevision(caller, plan, review, written);
   } else {

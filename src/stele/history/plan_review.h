@@ -33,8 +33,8 @@ class ReviewFlags {
   // `yes` describes the flag of that name.
   void Register(cli::FlagSet& flags, const std::string& yes);
 
-  // A review with what the flags determine. Secrets are masked also without `decodes`.
-  absl::StatusOr<Review> Begin(bool decodes) const;
+  // A review with what the flags determine.
+  absl::StatusOr<Review> Begin() const;
   // Makes the review ask, or refuse without a terminal, unless --yes or --dry-run is given.
   void RequireConfirmation(const std::string& question, Review* review) const;
 
@@ -58,7 +58,7 @@ absl::Status SuggestBatches(const absl::Status& status);
 // Sets what the review says of the keys that a revert or an undo skips.
 void ExplainLeases(const client::ChangePlan& plan, bool includes_leased, Review* review);
 
-void PrintPlan(const client::Caller& caller, const client::ChangePlan& plan, const Review& review);
+void PrintPlan(const client::ChangePlan& plan, const Review& review);
 
 // For `-w json`. It has the keys and the revisions that were written, and never a value.
 text::Json PlanJson(const client::ChangePlan& plan, const std::vector<std::int64_t>& revisions);

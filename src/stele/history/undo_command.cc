@@ -85,7 +85,7 @@ class UndoCommand {
 
   absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
                    const Arguments& arguments) const {
-    STELE_TRY_ASSIGN(Review review, review_.Begin(/*decodes=*/true));
+    STELE_TRY_ASSIGN(Review review, review_.Begin());
     std::int64_t revision = 0;
     if (arguments.size() != 1 || !absl::SimpleAtoi(arguments[0], &revision) || revision <= 0) {
       return cli::Failure(cli::kExitBadArguments, "name one revision; `stele history` lists them");

@@ -1,6 +1,6 @@
 # Values as people read them: JSON, Kubernetes objects, and secrets masked.
 stele_library(stele_values
-  SOURCES json_text.cc kubernetes.cc schema.cc secret_shapes.cc secrets.cc view.cc words.cc yaml_text.cc
+  SOURCES json_text.cc kubernetes.cc schema.cc secrets.cc view.cc yaml_text.cc
   LIBS stele_text nlohmann_json::nlohmann_json protobuf::libprotobuf)
 stele_optimize(1 COLD stele_values)
 

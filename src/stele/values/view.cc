@@ -40,8 +40,8 @@ View HexView(const std::string& value) {
   return view;
 }
 
-View TextView(const std::string& value, const std::string& key, bool masks) {
-  const std::string shown = masks ? MaskText(value, key) : value;
+View TextView(const std::string& value, bool masks) {
+  const std::string shown = masks ? MaskText(value) : value;
   View view{.is_masked = shown != value};
   const std::vector<std::string> shown_lines = SplitLines(shown);
   for (std::string& line : SplitLines(value)) {
@@ -54,11 +54,9 @@ View TextView(const std::string& value, const std::string& key, bool masks) {
 class Version {
  public:
   Version(std::string_view key, const std::string* value, const ViewOptions& options)
-      : key_(key),
-        value_(value == nullptr ? "" : *value),
+      : value_(value == nullptr ? "" : *value),
         masks_(options.masks),
-        is_secret_(IsSecretKey(key) || options.secret_keys.contains(std::string(key)) ||
-                   options.secret_keys.contains(std::string(key.substr(0, key.rfind('/') + 1)))) {
+        is_secret_(IsSecretKey(key)) {
     if (!options.decodes && !options.masks) return;
     tree_ = HasKubernetesMagic(value_)
                 ? DecodeKubernetes(value_, options.schema ? *options.schema : *Schema::BuiltIn())
@@ -78,20 +76,19 @@ class Version {
 
   View Stored(bool as_hex) const {
     // The stored form of a tree may have a secret where MaskText does not find it.
-    const bool has_secret = masks_ && !value_.empty() &&
-                            (tree_ ? Fields(*tree_).is_masked
-                                   : is_secret_ || (as_hex && MaskText(value_, key_) != value_));
+    const bool has_secret =
+        masks_ && !value_.empty() &&
+        (tree_ ? Fields(*tree_).is_masked : is_secret_ || (as_hex && MaskText(value_) != value_));
     if (has_secret) {
       return {
           .form = Form::kMasked, .lines = {{std::string(kMask) + "\n", value_}}, .is_masked = true};
     }
-    return as_hex ? HexView(value_) : TextView(value_, key_, masks_);
+    return as_hex ? HexView(value_) : TextView(value_, masks_);
   }
 
   View Best() const { return tree_ ? Fields(*tree_) : Stored(LooksBinary(value_)); }
 
  private:
-  const std::string key_;
   const std::string value_;
   const bool masks_;
   const bool is_secret_;

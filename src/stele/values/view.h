@@ -3,7 +3,6 @@
 
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 
@@ -17,9 +16,7 @@ struct ViewOptions {
   bool decodes = false;  // JSON and Kubernetes objects are shown field by field
   bool masks = false;
   std::shared_ptr<const Schema> schema = nullptr;  // null: the built-in one
-  std::set<std::string> secret_keys = {};          // besides those with secret names
   bool hides_values = false;                       // a change is shown by its key alone
-  bool warns_of_secrets = false;                   // the user has chosen neither masks nor secrets
 };
 
 enum class Form { kText, kHex, kJson, kYaml, kMasked };

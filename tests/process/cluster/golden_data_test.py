@@ -75,7 +75,8 @@ def lasting(answer):
 def ask(member, question):
     if "call" in question:
         return lasting(member.call(question["call"], question["request"]))
-    return lasting(json.loads(member.run(*question["words"], "-w", "json",
+    flags = ["--show-secrets"] if question["words"][0] == "history" else []
+    return lasting(json.loads(member.run(*question["words"], *flags, "-w", "json",
                                          user=question.get("user", ROOT))))
 
 

@@ -30,17 +30,20 @@ class HistoryTest(CommandCase):
         self.put("/c/pool", "2")
         self.put("/c/debug", "yes")
         self.stele("del", "/c/host")
-        rows = [line.split() for line in self.stele("history", "--prefix", "/c/").splitlines()]
+        rows = [line.split() for line in
+                self.stele("history", "--prefix", "/c/", "--show-secrets").splitlines()]
         self.assertEqual([row[:1] + row[3:] for row in rows[1:4]],
                          [["6", "-", "deleted", "/c/host"],
                           ["5", "-", "created", "/c/debug", "yes"],
                           ["4", "-", "changed", "/c/pool", "2"]])
         self.assertEqual(len(self.stele("history", "/c/", "--prefix", "--since", before)
                              .splitlines()), 4)
-        self.assertIn("-20\n+2\n", self.stele("history", "/c/pool", "--diff"))
+        self.assertIn("-20\n+2\n", self.stele("history", "/c/pool", "--diff", "--show-secrets"))
         self.assertEqual(self.stele("get", "/c/pool", "--at", before), "/c/pool\n20\n")
         self.assertEqual(self.stele("get", "--prefix", "/c/", "--at", "1h"), "")
-        self.assertIn("-20\n+2\n", self.stele("diff", "--prefix=/c/", "--from", before))
+        diff = ["diff", "--prefix=/c/", "--from", before]
+        self.assertEqual(self.stele(*diff), "create /c/debug\ndelete /c/host\nchange /c/pool\n")
+        self.assertIn("-20\n+2\n", self.stele(*diff, "--show-secrets"))
 
         self.assertIn("Would revert 3 keys (1 created, 1 changed, 1 deleted)",
                       self.stele("revert", "--prefix", "/c/", "--to", before, "--dry-run"))
@@ -60,7 +63,7 @@ class HistoryTest(CommandCase):
             self.addCleanup(os.close, terminal)
             revert = self.start("revert", "--prefix", "/c/", "--to", good, stdin=input_side)
             os.close(input_side)
-            while revert.stdout.readline() not in (b"+good\n", b""):
+            while revert.stdout.readline() not in (b"change /c/k\n", b""):
                 pass
             if meanwhile:
                 self.stele(*meanwhile)
@@ -128,7 +131,8 @@ class HistoryTest(CommandCase):
         self.put("/c/" + ESCAPES, ESCAPES)
         for words in ("history --prefix /c/", "history --prefix /c/ --diff", "export --prefix /c/",
                       "diff --prefix /c/ --from 1", "revert --prefix /c/ --to 1 --dry-run"):
-            self.assertNotRegex(self.stele(*words.split()), "[\x1b\x07]")
+            for flags in [[]] if "export" in words else [[], ["--show-secrets"]]:
+                self.assertNotRegex(self.stele(*words.split(), *flags), "[\x1b\x07]")
 
     def test_a_folder_lists_its_keys_and_counts_its_folders(self):
         for key in ("/a", "/a/1", "/a/2/x", "/b", "/c/1", "other", b"\xff/1"):
@@ -167,7 +171,8 @@ class FileTest(CommandCase):
         self.assertIn("have a lease: 1", self.stele("export", "--prefix", "/c/"))
         file = self.directory / "from windows.yaml"
         file.write_bytes("prefix: /c/\r\nkeys:\r\n  zip: 010\r\n".encode("utf-16"))
-        self.assertIn("+010", self.stele("apply", "-f", file, "--prune", "--dry-run"))
+        self.assertIn("+010",
+                      self.stele("apply", "-f", file, "--prune", "--dry-run", "--show-secrets"))
         self.assertEqual(self.revision(), 3)
         self.stele("apply", "-f", file)
         self.assertIn(b"/c/old", self.values("/c/"))
@@ -179,14 +184,15 @@ class FileTest(CommandCase):
     def test_edit_saves_or_keeps_the_file_after_a_conflict(self):
         self.put("/c/$(touch injected).yaml", "old")
         self.environment["EDITOR"] = "echo new >"
-        self.assertIn("-old\n+new\n", self.stele("edit", "/c/$(touch injected).yaml"))
+        self.assertIn("-old\n+new\n",
+                      self.stele("edit", "/c/$(touch injected).yaml", "--show-secrets"))
         self.assertEqual(list(self.values("/c/").values()), [b"new"])
         self.assertIn("Nothing to change", self.stele("edit", "/c/$(touch injected).yaml"))
         self.environment["EDITOR"] = "false"
         self.assertIn("the editor failed", self.stele("edit", "/d/k", code=1))
         self.assertEqual(list(self.directory.glob("stele-edit-*")), [])
         self.environment["EDITOR"] = f"{SERVER.parent}/stele put /d/k theirs && echo mine >"
-        self.assertIn("+theirs", self.stele("edit", "/d/k", code=1))
+        self.assertIn("+theirs", self.stele("edit", "/d/k", "--show-secrets", code=1))
         self.assertEqual(self.values("/d/"), {b"/d/k": b"theirs"})
         (kept,) = self.directory.glob("stele-edit-*/value")
         self.assertEqual(kept.read_text(), "mine\n")

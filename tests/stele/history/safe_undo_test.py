@@ -168,7 +168,8 @@ class DryRunTest(UndoCase):
                       "user grant-role ann reader", "auth enable"):
             self.stele(*words.split())
         apply = ["apply", "--dry-run", "-f", self.file("prefix: /c/\nkeys:\n  k: new\n")]
-        self.assertRegex(self.stele("--user=ann:a", *apply, code=1), r"\+new\n.*permission denied")
+        self.assertRegex(self.stele("--user=ann:a", *apply, "--show-secrets", code=1),
+                         r"\+new\n.*permission denied")
         self.assertIn("Would apply 1 key", self.stele("--user=root:r", *apply))
         self.assertEqual(self.stele("--user=root:r", "get", "/c/k"), "")
 
@@ -206,7 +207,8 @@ class DisplayTest(UndoCase):
         self.put(f"/c/{hidden}", f"a{hidden}b")
         for words in ("history --prefix /c/", "diff --prefix /c/ --from 1", "export --prefix /c/",
                       "revert --prefix /c/ --to 1 --dry-run"):
-            self.assertNotRegex(self.stele(*words.split()), f"[{hidden}]")
+            for flags in [[]] if "export" in words else [[], ["--show-secrets"]]:
+                self.assertNotRegex(self.stele(*words.split(), *flags), f"[{hidden}]")
 
 
 if __name__ == "__main__":

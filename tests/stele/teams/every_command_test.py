@@ -45,8 +45,8 @@ LIMITED = {
     # A refused watch prints a response too, so the script waits for an event.
     "watch": "until_true 'grep -q mod_revision events' stele watch /shop/pool --rev 1 > events\n"
              "head -1 events",
-    "history": "stele history --prefix /shop/ --no-values",
-    "diff": "stele diff --prefix /shop/ --from 1 --no-values",
+    "history": "stele history --prefix /shop/",
+    "diff": "stele diff --prefix /shop/ --from 1",
     "export": "stele export --prefix /shop/fixed | tr -d '\\n'",
     "apply --check": "echo 'fixed: 1' | stele apply -f - --prefix /shop/ --check",
     "exec": "stele exec --prefix /shop/ -- sh -c 'echo $FIXED'",

@@ -12,7 +12,6 @@ SHOP = ("readwrite --prefix /shop/", "readwrite --prefix /stele/rollouts/shop/",
         "readwrite --prefix /stele/health/skydns/internal/fleet/shop/",
         "read --prefix /stele/health/hosts/")
 CODES = "\x1b[2J\x1b]0;title\x07\u009b"
-TOKEN = "gh" + "p_" + "Xy7" * 12
 
 
 class SharedClusterTest(TeamCase):
@@ -79,29 +78,37 @@ class SharedClusterTest(TeamCase):
         self.assertIn("grant-permission shop-grant-1 read --prefix /search/",
                       call("folder", prefix="L3NlYXJjaC8="))
 
-    def test_every_command_that_changes_keys_masks_and_takes_no_values(self):
-        for flag in "", "--decode=false", "--no-values":
-            with self.subTest(flag):
-                done = self.run_ok(f"""set -e
-                  change() {{ echo "{{password: pw-$1, pay: {TOKEN}$1, pool: size-$1}}" |
-                    stele apply -f - --prefix /shop/ {flag} -w json; }}
-                  revision() {{ sed 's/.*"revision":\\([0-9]*\\).*/\\1/'; }}
-                  first=$(change 1 | revision); second=$(change 2 | revision)
-                  stele undo $second --prefix /shop/ -y {flag}
-                  EDITOR='sed -i s/1/3/' stele edit /shop/password {flag}
-                  stele revert --prefix /shop/ --to $second -y {flag}""")
-                log = done.stdout + done.stderr
-                self.assertNotRegex(log, "pw-|Xy7")
-                self.assertEqual(log.count("+size-2"), 0 if flag == "--no-values" else 2, log)
-                self.assertEqual(self.stele("get", "/shop/password"), "/shop/password\npw-2\n")
-        for command in "history --diff", "history", "history -w json", "diff --from 1 -w json":
-            self.assertRegex(self.run_ok(f"stele {command} /shop/password").stdout, "pw-2|cHctMg")
-            self.assertNotRegex(self.run_ok(f"stele {command} /shop/password --no-values").stdout,
-                                "pw-2|cHctMg")
+    def test_values_are_shown_only_to_a_person(self):
+        changes = """set -e
+          change() { echo "{password: pw-$1, pool: size-$1}" | stele apply -f - --prefix /shop/ $2; }
+          revision() { stele get $1 -w fields | sed -n 's/^"Revision" : //p'; }
+          change 1 $FLAG; change 2 $FLAG; second=$(revision /shop/)
+          stele undo $second --prefix /shop/ -y $FLAG
+          EDITOR='sed -i s/1/3/' stele edit /shop/password $FLAG
+          stele revert --prefix /shop/ --to $second -y $FLAG
+          stele diff --prefix /shop/ --from $((second - 1)) $FLAG
+          stele history --prefix /shop/ --limit 2 --diff $FLAG"""
+        # The flag, the variables and the redirection; then which values the screen has.
+        for flag, variables, output, shown in [
+                ("", {}, "", {"size"}),
+                ("--decode=false", {}, "", {"size"}),
+                ("--no-values", {}, "", set()),
+                ("--show-secrets", {}, "", {"size", "pw"}),
+                ("", {"CI": "true"}, "", set()),
+                ("", {}, "| cat", set()),
+                ("", {}, "2> >(cat)", set()),
+                ("--show-secrets", {"CI": "true"}, "| cat", {"size", "pw"})]:
+            with self.subTest(flag=flag, variables=variables, output=output):
+                code, screen = self.on_terminal(self.shop, f"({changes}) {output}", FLAG=flag,
+                                                NO_COLOR="1", **variables)
+                self.assertEqual(code, 0, screen)
+                for value in "size", "pw":
+                    self.assertEqual(screen.count(f"+{value}-2"), 4 * (value in shown), screen)
+                    self.assertEqual(f"{value}-" in screen, value in shown, screen)
         for command in "history", "diff --from 1":
-            self.assertIn("not mask", self.run_ok(f"stele {command} /shop/password").stderr)
-            for rest in "/shop/pool", "/shop/password --show-secrets", "/shop/password --decode":
-                self.assertNotIn("not mask", self.run_ok(f"stele {command} {rest}").stderr)
+            for flag in "", "--show-secrets":
+                screen = self.on_terminal(self.shop, f"stele {command} /shop/password -w json {flag}")
+                self.assertEqual("cHctMg" in screen[1], bool(flag))
 
     def test_no_stored_byte_acts_on_a_terminal(self):
         self.work("shop" + CODES)
@@ -181,7 +188,7 @@ class SharedClusterTest(TeamCase):
                    "--", "sh", "-c", 'test "$POOL" = 1 && exec sleep 600')
         self.eventually(lambda: "shop: 1 of 1" in self.stele("rollout", "status"))
         failed = self.shell(self.shop, f"{elsewhere}echo 'pool: hidden' | stele apply -f - "
-                            f"--prefix /shop/ --rollout shop --no-values --endpoints {own}")
+                            f"--prefix /shop/ --rollout shop --endpoints {own}")
         undone = self.run_ok(elsewhere + re.search("`(stele undo .*)`", failed.stderr)[1] + " -y")
         self.assertNotIn("hidden", undone.stdout)
         writer = self.user("writer", "write --prefix /w/")

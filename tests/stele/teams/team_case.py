@@ -44,7 +44,8 @@ class TeamCase(SecureTest):
         return self.root / name
 
     def environment_of(self, files, **more):
-        return {**plain_environment(), **variables_in(files or self.first.root_files),
+        plain = {name: value for name, value in plain_environment().items() if name != "CI"}
+        return {**plain, **variables_in(files or self.first.root_files),
                 "PATH": f"{SERVER.parent}:{os.environ['PATH']}", "HOME": str(self.root),
                 "STELE_COMMAND_TIMEOUT": f"{PATIENCE_S}s", "TERM": "xterm", "NO_COLOR": "", **more}
 

@@ -1,2 +1,2 @@
-stele_test(stele_values_unit_test WHOLE SOURCES json_text_test.cc secret_shapes_test.cc view_test.cc LIBS stele_values)
+stele_test(stele_values_unit_test WHOLE SOURCES json_text_test.cc view_test.cc LIBS stele_values)
 stele_python_test(stele_readable_values_test readable_values_test.py TIMEOUT 240)
