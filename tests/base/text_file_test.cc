@@ -18,24 +18,14 @@ std::string Read(const std::string& bytes) {
   return text.value_or(std::string(text.status().message()));
 }
 
-TEST(TextFileTest, WideEncodingsAreReadInBothByteOrders) {
-  for (const bool is_big_endian : {false, true}) {
-    const auto encode = [&](size_t width, const std::u32string& units) {
-      std::string bytes;
-      for (const char32_t unit : U"\ufeffx" + units) {
-        for (size_t i = 0; i < width; ++i) {
-          bytes += static_cast<char>(unit >> (8 * (is_big_endian ? width - 1 - i : i)));
-        }
-      }
-      return bytes;
-    };
-    EXPECT_EQ(Read(encode(2, {0xe9, 0x20ac, 0xd83d, 0xde00})), "x\u00e9\u20ac\U0001f600");
-    EXPECT_EQ(Read(encode(4, {0xe9, 0x20ac, 0x1f600})), "x\u00e9\u20ac\U0001f600");
-    for (const std::string& bad :
-         {encode(2, {0xd83d}), encode(2, {0xd83d, U'a'}), encode(2, {0xde00, 0xde00}),
-          encode(2, U"a") + "b", encode(4, {0xd83d, 0xde00}), encode(4, {0x110000})}) {
-      EXPECT_TRUE(Read(bad).ends_with("save it as UTF-8")) << Read(bad);
-    }
+TEST(TextFileTest, LineEndsAndAByteOrderMarkDoNotMatter) {
+  EXPECT_EQ(Read("\ufeffx\u00e9\r\ny\rz\n"), "x\u00e9\ny\nz\n");
+}
+
+TEST(TextFileTest, WideEncodingsAreRefusedWithTheirCause) {
+  using std::string_literals::operator""s;
+  for (const std::string& bytes : {"\xff\xfex\0"s, "\xfe\xff\0x"s, "x\0y\0"s, "\0\0\0x"s}) {
+    EXPECT_EQ(Read(bytes), "has zero bytes, as UTF-16 does; save it as UTF-8");
   }
 }
 

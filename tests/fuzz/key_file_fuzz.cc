@@ -1,6 +1,5 @@
 // The files of `stele apply` and `stele export`.
 #include <string>
-#include <vector>
 
 #include "src/base/text/printable.h"
 #include "src/raft/check.h"
@@ -12,22 +11,21 @@ namespace stele::history {
 namespace {
 
 void CheckExportIsRead(const KeyFile& keys) {
-  for (const std::string& text : {KeyFileYaml(keys), KeyFileJson(keys)}) {
-    std::vector<std::string> warnings;
-    const absl::StatusOr<KeyFile> again = ParseKeyFile(text, "keys", &warnings);
-    STELE_CHECK(again.ok() && *again == keys && warnings.empty());
-  }
+  STELE_CHECK(ParseKeys(KeyFileYaml(keys), {"keys.yaml"}).value() == keys);
+  STELE_CHECK(ParseKeys(KeyFileJson(keys), {"keys.json"}).value() == keys);
 }
 
 // The input is a file, and also a prefix, a name and a value of any bytes.
 void Run(std::string_view input) {
   if (text::IsUtf8(input)) {
-    const absl::StatusOr<KeyFile> keys = ParseKeyFile(std::string(input), "keys");
-    if (keys.ok()) CheckExportIsRead(*keys);
-    for (const SourceFormat format :
-         {SourceFormat::kDetect, SourceFormat::kEnv, SourceFormat::kIni, SourceFormat::kToml}) {
-      const auto source = ParseKeySource(std::string(input), "keys", "/", format);
-      if (source.ok()) CheckExportIsRead(source->keys);
+    for (const char* path : {"keys.yaml", "keys.json"}) {
+      const absl::StatusOr<KeyFile> keys = ParseKeys(std::string(input), {path});
+      if (keys.ok()) CheckExportIsRead(*keys);
+    }
+    for (const char* format : {"yaml", "json", "consul", "toml", "env", "properties", "ini",
+                               "mysql", "php", "samba", "systemd", "git", "python", "dotnet"}) {
+      const absl::StatusOr<KeyFile> keys = ParseKeys(std::string(input), {"keys", "/", format});
+      if (keys.ok()) CheckExportIsRead(*keys);
     }
   }
   fuzz::Input parts(input);

@@ -17,7 +17,7 @@ stele_optimize(1 COLD stele_text_files)
 # Only the headers of toml++ are used, because Debian has no archive of it for the static programs.
 find_path(TOML_INCLUDE_DIR toml++/toml.h REQUIRED)
 stele_library(stele_section_files
-  SOURCES ini_dialect.cc ini_file.cc ini_lines.cc toml_file.cc toml_spaces.cc
+  SOURCES ini_dialect.cc ini_file.cc json_file.cc toml_file.cc toml_spaces.cc
   LIBS stele_text_files)
 target_include_directories(stele_section_files SYSTEM PRIVATE ${TOML_INCLUDE_DIR})
 stele_optimize(0 stele_section_files)

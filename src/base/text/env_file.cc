@@ -71,8 +71,7 @@ std::string TakeEnvValue(EnvText& text, EnvFormat format, const StringMap& varia
   const auto expanded = [&](const std::string& written) {
     if (format != EnvFormat::kLiteral) return Substitute(written, variables, where, report);
     if (written.find("${") != std::string::npos) {
-      report.Warn(where,
-                  "${...} is stored as typed; put the value in single quotes if that is meant");
+      report.Error(where, "${...} is not expanded; write the value, or put it in single quotes");
     }
     return written;
   };
@@ -125,9 +124,6 @@ void ParseEnvFile(std::string_view content, const std::string& file, EnvFormat f
       text.TakeUntil("\n");
     } else if (has_value) {
       text.Take(1);
-      if (format == EnvFormat::kLiteral && values.contains(name)) {
-        report.Warn(where, name + " is set again, and this value is used");
-      }
       values[name] = format == EnvFormat::kRaw ? text.TakeUntil("\n")
                                                : TakeEnvValue(text, format, visible, where, report);
       if (!outer.contains(name)) visible[name] = values[name];

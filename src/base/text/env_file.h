@@ -12,7 +12,7 @@ namespace stele::text {
 enum class EnvFormat {
   kCompose,  // with quotes, escapes, comments after values, and substitution
   kRaw,      // a value is the rest of its line
-  kLiteral,  // as kCompose, but `$` is an ordinary character, and each name needs a value
+  kLiteral,  // as kCompose, but nothing is expanded: `${` is an error, and so is a bare name
 };
 
 // Adds the variables in `content` to `values`. Substitution looks in `outer` first and then in

@@ -4,8 +4,6 @@
 #include <cstddef>
 #include <nlohmann/json.hpp>
 
-#include "src/base/text/printable.h"
-
 namespace stele::text {
 namespace {
 
@@ -63,20 +61,15 @@ std::string TakeUnescaped(std::string_view& rest, std::string_view stops, const 
 void AddProperty(std::string_view rest, const Location& where, StringMap& values, Report& report) {
   const std::string name = TakeUnescaped(rest, "=: \t\f", where, report);
   rest = WithoutIndent(rest);
-  if (rest.starts_with('=') || rest.starts_with(':')) {
-    rest = WithoutIndent(rest.substr(1));
-  } else {
-    report.Warn(where, "there is no = after the first word, which is taken for a name");
+  // Java would take any stray line for a name, and names are printed.
+  if (name.empty() || !(rest.starts_with('=') || rest.starts_with(':'))) {
+    return report.Error(where, "expected `name=value`, or a comment that starts with #");
   }
-  if (name.empty()) return report.Error(where, "the name is missing");
-  if (values.contains(name)) {
-    report.Warn(where, Quoted(name) + " is set again, and this value is used");
-  }
-  if (rest.ends_with(' ') || rest.ends_with('\t')) {
-    report.Warn(where, "the spaces at the end of the line are part of the value, as in Java");
-  }
-  if (rest.size() > 1 && rest.front() == rest.back() && (rest[0] == '"' || rest[0] == '\'')) {
-    report.Warn(where, "the quotes are part of the value, as in Java");
+  rest = WithoutIndent(rest.substr(1));
+  if ((rest.ends_with(' ') || rest.ends_with('\t')) &&
+      !IsContinued(rest.substr(0, rest.size() - 1))) {
+    report.Error(where,
+                 R"(Java keeps the spaces at the end of the line; remove them, or write \u0020)");
   }
   values[name] = TakeUnescaped(rest, "", where, report);
 }

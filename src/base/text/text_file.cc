@@ -3,14 +3,12 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <cstdint>
 #include <cstdio>
 #include <string_view>
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "src/base/text/utf8.h"
 
 namespace stele::text {
 namespace {
@@ -18,48 +16,6 @@ namespace {
 absl::Status ReadFailure(int error) {
   return {error == ENOENT ? absl::StatusCode::kNotFound : absl::StatusCode::kInvalidArgument,
           absl::StrCat("cannot be read: ", std::generic_category().message(error))};
-}
-
-// By the byte order mark, or by the zero bytes of a first character that is ASCII. Null for UTF-8.
-const char* WideEncodingOf(std::string_view bytes) {
-  if (bytes.size() < 4) return nullptr;
-  if (bytes[0] == 0 && bytes[1] == 0) return "UTF-32BE";
-  if (bytes[2] == 0 && bytes[3] == 0) return "UTF-32LE";
-  if (bytes[0] == 0 || bytes.starts_with("\xfe\xff")) return "UTF-16BE";
-  if (bytes[1] == 0 || bytes.starts_with("\xff\xfe")) return "UTF-16LE";
-  return nullptr;
-}
-
-// The static programs cannot use iconv, whose converters are plugins of glibc.
-absl::StatusOr<std::string> ToUtf8(std::string bytes) {
-  const char* encoding = WideEncodingOf(bytes);
-  if (encoding == nullptr) return bytes;
-  const absl::Status failure = absl::InvalidArgumentError(
-      absl::StrCat("cannot be read as ", encoding, " text; save it as UTF-8"));
-  const size_t width = std::string_view(encoding).starts_with("UTF-16") ? 2 : 4;
-  const bool is_big_endian = std::string_view(encoding).ends_with("BE");
-  if (bytes.size() % width != 0) return failure;
-  size_t at = 0;
-  const auto next_unit = [&] {
-    uint32_t unit = 0;
-    for (size_t i = 0; i < width; ++i) {
-      unit = unit << 8U | static_cast<uint8_t>(bytes[at + (is_big_endian ? i : width - 1 - i)]);
-    }
-    at += width;
-    return unit;
-  };
-  std::string text;
-  while (at < bytes.size()) {
-    uint32_t code = next_unit();
-    if (code >= 0xd800 && code < 0xe000) {  // must be the first half of a surrogate pair
-      const uint32_t low = width == 2 && at < bytes.size() ? next_unit() : 0;
-      if (code >= 0xdc00 || low < 0xdc00 || low >= 0xe000) return failure;
-      code = 0x10000 + ((code - 0xd800) << 10U) + (low - 0xdc00);
-    }
-    if (code > 0x10ffff) return failure;
-    cli::AppendUtf8(code, text);
-  }
-  return text;
 }
 
 }  // namespace
@@ -82,8 +38,10 @@ absl::StatusOr<std::string> ReadBytes(const std::string& path, size_t mebibytes_
 
 absl::StatusOr<std::string> ReadTextFile(const std::string& path, size_t mebibytes_max) {
   absl::StatusOr<std::string> text = ReadBytes(path, mebibytes_max);
-  if (text.ok()) text = ToUtf8(*std::move(text));
   if (!text.ok()) return text;
+  if (text->contains('\0')) {
+    return absl::InvalidArgumentError("has zero bytes, as UTF-16 does; save it as UTF-8");
+  }
   constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
   while (text->starts_with(kByteOrderMark)) text->erase(0, kByteOrderMark.size());
   absl::StrReplaceAll({{"\r\n", "\n"}, {"\r", "\n"}}, &*text);

@@ -1,4 +1,4 @@
-// Reads text files in the encodings that editors save them in.
+// Reads files as text or as bytes.
 #pragma once
 
 #include <cstddef>
@@ -8,9 +8,9 @@
 
 namespace stele::text {
 
-// Returns UTF-8 with LF line ends and without a byte order mark. The file may be UTF-8, UTF-16 or
-// UTF-32, and at most `mebibytes_max` large. "-" is the standard input. NotFound: there is no such
-// file.
+// Returns the text with LF line ends and without UTF-8's byte order mark. No encoding is converted,
+// and UTF-16 is refused. The file may be at most `mebibytes_max` large. "-" is the standard input.
+// NotFound: there is no such file.
 absl::StatusOr<std::string> ReadTextFile(const std::string& path, size_t mebibytes_max = 1);
 
 // The same without any conversion.

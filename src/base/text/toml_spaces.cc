@@ -11,13 +11,6 @@
 namespace stele::text {
 namespace {
 
-// Those that toml++ skips between tokens, including the ones without width.
-bool IsUnicodeBlank(char32_t c) {
-  return (c >= U'\u2000' && c <= U'\u200b') ||
-         std::u32string_view(U"\u00a0\u1680\u180e\u202f\u205f\u2060\u3000\ufeff").find(c) !=
-             std::u32string_view::npos;
-}
-
 class TomlSpaceRewriter {
  public:
   TomlSpaceRewriter(const std::string& text, const std::string& file, Report& report)
@@ -54,12 +47,11 @@ class TomlSpaceRewriter {
 
   void CopySyntax() {
     if (!IsAtNonAscii()) return Copy(1);
-    if (IsUnicodeBlank(TakeCharacter())) {
-      report_.Warn(place_, "has a Unicode space where TOML allows only a plain one");
-    } else if (report_.status().ok()) {
+    TakeCharacter();
+    if (report_.status().ok()) {
       report_.Error(place_,
-                    "invalid TOML: a character is not ASCII; write `name = value`, and text in "
-                    "straight quotes");
+                    "invalid TOML: a character is not ASCII; write `name = value` with plain "
+                    "spaces, and text in straight quotes");
     }
     result_ += ' ';
   }

@@ -9,8 +9,7 @@
 namespace stele::text {
 
 // The same document, line for line. A character after a line-ending backslash becomes an escape.
-// Outside strings and comments, a Unicode space becomes a plain one with a warning, and any other
-// character beyond ASCII is an error.
+// Outside strings and comments, a character beyond ASCII is an error.
 std::string WithPlainTomlSpaces(const std::string& text, const std::string& file, Report& report);
 
 }  // namespace stele::text

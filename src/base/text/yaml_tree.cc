@@ -10,9 +10,11 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "src/base/text/printable.h"
+#include "src/base/text/utf8.h"
 #include "src/base/text/yaml_input.h"
 #include "src/base/text/yaml_pitfalls.h"
 
@@ -48,17 +50,16 @@ std::string WithFinalComment(const std::string& text) {
   return text.substr(0, last + 1) + "#";
 }
 
-// How a null was spelled; empty if it was left out. The mark is then that of the next token, which
-// may be a key that starts with the same word.
-std::string NullWordAt(std::string_view text, bool is_key) {
-  for (const std::string_view word : {"null", "Null", "NULL", "~"}) {
-    if (!text.starts_with(word)) continue;
-    const size_t next = text.find_first_not_of(" \t", word.size());
-    const bool ends_here = next == std::string_view::npos ||
-                           std::string_view("\n#,}]").find(text[next]) != std::string_view::npos;
-    if (is_key || ends_here) return std::string(word);
+// yaml-cpp gives the escapes \_ and \N as one byte of Latin-1 each. The file itself is UTF-8.
+std::string WithEscapesInUtf8(std::string_view rest) {
+  std::string text;
+  while (!rest.empty()) {
+    const cli::Rune rune = cli::DecodeRune(rest);
+    if (!rune.valid) text += '\xc2';
+    text += rest.substr(0, rune.length);
+    rest.remove_prefix(rune.length);
   }
-  return "";
+  return text;
 }
 
 // The parser can be stopped only by an exception, so limits throw its ParserException.
@@ -86,36 +87,22 @@ class TreeBuilder final : public YAML::EventHandler {
     if (++document_count_ > kMaxDocuments) throw YAML::ParserException(mark, "unexpected text");
     anchors_.clear();
   }
-  void OnDocumentEnd() override {
-    for (const auto& [anchor, line] : unused_anchors_) {
-      Note(line, PitfallOfUnusedAnchor(anchors_[anchor].text));
-    }
-    unused_anchors_.clear();
-  }
+  void OnDocumentEnd() override {}
 
   void OnNull(const YAML::Mark& mark, YAML::anchor_t anchor) override {
-    Node node = {Node::Kind::kNull, mark.line + 1};
-    if (expand_ != nullptr) return Add(std::move(node), mark, anchor);
-    const bool has_anchor = anchor != YAML::NullAnchor;
-    node.text = NullWordAt(has_anchor ? SkipProperties(From(mark)) : From(mark), ExpectsKey());
-    if (has_anchor) unused_anchors_[anchor] = node.line;
-    if (!node.text.empty()) {
-      node.kind = Node::Kind::kScalar;
-      node.is_null_word = true;
-      Note(node.line, PitfallOfScalar(From(mark), "?", node.text, InFlow()));
-    } else if (!open_.empty()) {
-      const Collection& parent = open_.back();
-      if (parent.key && parent.key->kind == Node::Kind::kScalar) {
-        Note(parent.key->line, PitfallOfMissingValue(From(parent.key_mark), parent.key->text));
-      }
+    const Collection* const parent = open_.empty() ? nullptr : &open_.back();
+    if (expand_ == nullptr && anchor != YAML::NullAnchor) {
+      Refuse(mark.line + 1, "& starts an anchor; put a value that starts with & in quotes");
+    } else if (expand_ == nullptr && parent != nullptr && parent->key &&
+               parent->key->kind == Node::Kind::kScalar) {
+      Refuse(parent->key->line, PitfallOfMissingValue(From(parent->key_mark), parent->key->text));
     }
-    Add(std::move(node), mark, anchor);
+    Add({Node::Kind::kNull, mark.line + 1}, mark, anchor);
   }
 
   void OnAlias(const YAML::Mark& mark, YAML::anchor_t anchor) override {
     const auto found = anchors_.find(anchor);
     if (found == anchors_.end()) throw YAML::ParserException(mark, "an alias is inside its anchor");
-    unused_anchors_.erase(anchor);
     Charge(TreeBytes(found->second), mark);
     Add(found->second, mark, YAML::NullAnchor);
   }
@@ -129,12 +116,11 @@ class TreeBuilder final : public YAML::EventHandler {
     if (tag == "tag:yaml.org,2002:null") node.kind = Node::Kind::kNull;
     if (IsMergeTag(tag)) Override(node, tag == "!reset");
     if (expand_ == nullptr) {
-      Note(node.line, PitfallOfScalar(From(mark), tag, value, InFlow()));
-      if (tag == "tag:yaml.org,2002:binary") {
-        node.key = "base64";
-        node = {Node::Kind::kMap, node.line, "", "", {node}};
-      } else if (anchor != YAML::NullAnchor) {
-        unused_anchors_[anchor] = node.line;
+      Refuse(node.line, PitfallOfScalar(From(mark), tag, value, InFlow()));
+      if (tag != "tag:yaml.org,2002:binary") {
+        node.text = WithEscapesInUtf8(value);
+      } else if (!absl::Base64Unescape(value, &node.text)) {
+        Refuse(node.line, "the text behind !!binary is not base64");
       }
     }
     Add(std::move(node), mark, anchor);
@@ -176,10 +162,8 @@ class TreeBuilder final : public YAML::EventHandler {
     return std::string_view(text_).substr(std::min(text_.size(), static_cast<size_t>(mark.pos)));
   }
 
-  void Note(int line, const std::optional<Pitfall>& pitfall) {
-    if (!pitfall) return;
-    if (pitfall->is_error) return report_.Error({file_, line}, pitfall->message);
-    report_.Warn({file_, line}, pitfall->message);
+  void Refuse(int line, Pitfall pitfall) {
+    if (pitfall) report_.Error({file_, line}, std::string(*pitfall));
   }
 
   void Charge(size_t bytes, const YAML::Mark& mark) {
@@ -286,7 +270,6 @@ class TreeBuilder final : public YAML::EventHandler {
   Report& report_;
   std::vector<Collection> open_;
   std::map<YAML::anchor_t, Node> anchors_;
-  std::map<YAML::anchor_t, int> unused_anchors_;  // of literal scalars, with their lines
   std::vector<Node> documents_;
   int document_count_ = 0;
   size_t bytes_ = 0;
@@ -302,7 +285,8 @@ std::optional<std::vector<Node>> ParseDocuments(const std::string& text, const s
     while (parser.HandleNextDocument(builder)) {
     }
   } catch (const YAML::Exception& error) {
-    std::string message = error.msg;
+    // Behind a colon, yaml-cpp quotes the file, which may have secrets.
+    std::string message = error.msg.substr(0, error.msg.find(": "));
     if (message == YAML::ErrorMsg::EOF_IN_SCALAR) message = "a quote above is never closed";
     if (message == YAML::ErrorMsg::MAP_VALUE || message == YAML::ErrorMsg::END_OF_MAP) {
       message += "; check the indentation, and put values that contain \": \" in quotes";

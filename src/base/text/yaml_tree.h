@@ -23,7 +23,6 @@ struct Node {
   // For callers that merge files. `!reset` is a null that overrides.
   bool overrides = false;
   uint16_t source = 0;
-  bool is_null_word = false;  // `null` or `~` without quotes, which is kept as text
 };
 
 // Replaces the variables in a value that stands in this line.
@@ -33,8 +32,8 @@ using Expansion = std::function<std::string(const std::string& value, int line)>
 // The documents that are not empty. None after an error that leaves no tree to examine.
 std::optional<std::vector<Node>> ParseYaml(const std::string& text, const std::string& file,
                                            const Expansion& expand, Report& report);
-// The same without variables. `null` and `~` are scalars too; only a missing value is null. A
-// !!binary scalar becomes the map {base64: TEXT}, and the pitfalls of yaml_pitfalls.h are reported.
+// The same without variables. A !!binary scalar is decoded, and the pitfalls of yaml_pitfalls.h are
+// errors.
 std::optional<std::vector<Node>> ParseLiteralYaml(const std::string& text, const std::string& file,
                                                   Report& report);
 

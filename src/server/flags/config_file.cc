@@ -237,7 +237,15 @@ absl::StatusOr<std::vector<GivenFlag>> ReadConfigFile(const std::string& path,
     return WrongOptions(fmt::format("{}: {} cannot be read: {}", origin, path,
                                     std::generic_category().message(errno)));
   }
-  return ParseConfig(text, path, warnings);
+  absl::StatusOr<std::vector<GivenFlag>> flags = ParseConfig(text, path, warnings);
+  // etcd starts with such a file, so it is no error.
+  if (flags.ok() && flags->empty()) {
+    warnings->push_back(
+        fmt::format("{} has no settings, so this member uses the default data directory and no "
+                    "TLS; check what wrote the file",
+                    path));
+  }
+  return flags;
 }
 
 }  // namespace stele::server

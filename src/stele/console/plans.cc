@@ -134,12 +134,7 @@ Answer Plans::Commit(Fields& fields) {
     return cli::WithGrantAdvice(revision.status(),
                                 {{cli::KeyGrant::Access::kReadWrite, plan.mapped().range}});
   }
-  Json answer = {{"revision", *revision}};
-  if (const std::string lost = history::LostMessageWarning(caller_, plan.mapped(), *revision);
-      !lost.empty()) {
-    answer["warning"] = lost;
-  }
-  return answer;
+  return Json{{"revision", *revision}};
 }
 
 }  // namespace stele::console

@@ -15,9 +15,9 @@ foreach(header ${headers})
   file(CONFIGURE OUTPUT ${STELE_GEN_DIR}/${header} CONTENT "@text@" @ONLY)
 endforeach()
 stele_library(stele_history_commands
-  SOURCES change_printer.cc command_parts.cc diff_text.cc documents.cc edit_command.cc file_commands.cc
+  SOURCES change_printer.cc command_parts.cc diff_text.cc edit_command.cc file_commands.cc
           history_commands.cc key_directory.cc key_file.cc key_file_text.cc key_source.cc list_changes.cc
-          open_prefix.cc partial_history.cc plan_review.cc spring_profiles.cc undo_command.cc
+          partial_history.cc plan_review.cc spring_profiles.cc undo_command.cc
   LIBS stele_history_plans stele_section_files stele_values)
 target_include_directories(stele_history_commands SYSTEM PRIVATE ${STELE_GEN_DIR})
 stele_optimize(0 stele_history_commands)

@@ -75,7 +75,12 @@ absl::Status ExplainCommitError(const absl::Status& status) {
 absl::StatusOr<etcdserverpb::TxnResponse> Send(const Caller& caller,
                                                const etcdserverpb::TxnRequest& txn,
                                                const std::string& message) {
-  absl::StatusOr<etcdserverpb::TxnResponse> response = CommitOrTxn(caller, txn, message);
+  absl::StatusOr<etcdserverpb::TxnResponse> response =
+      message.empty() ? CommitOrTxn(caller, txn, message) : Commit(caller, txn, message);
+  if (absl::IsUnimplemented(response.status())) {
+    return absl::FailedPreconditionError(
+        "nothing was changed: this server is not Stele, and stores no message; leave it out");
+  }
   if (!response.ok()) return ExplainCommitError(response.status());
   return response;
 }

@@ -2,11 +2,12 @@
 
 #include <cstddef>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "src/base/change_message.h"
 #include "src/base/status_macros.h"
-#include "src/stele/history/open_prefix.h"
+#include "src/base/text/printable.h"
 #include "src/stele/history/point.h"
 
 namespace stele::history {
@@ -34,8 +35,14 @@ absl::StatusOr<client::KeyRange> KeyArgument::Range(const Arguments& arguments) 
 }
 
 absl::Status RefuseOpenPrefix(const std::string& prefix) {
-  if (!IsOpenPrefix(prefix)) return absl::OkStatus();
-  return cli::Failure(cli::kExitBadArguments, OpenPrefixWarning(prefix));
+  if (prefix.empty() || absl::ascii_ispunct(static_cast<unsigned char>(prefix.back()))) {
+    return absl::OkStatus();
+  }
+  return cli::Failure(cli::kExitBadArguments,
+                      absl::StrCat("the prefix ", text::Quoted(prefix),
+                                   " does not end in a separator, so it also matches keys such as ",
+                                   text::Quoted(prefix + "2/x"), "; for the folder, write ",
+                                   text::Quoted(prefix + "/")));
 }
 
 void RegisterMessage(cli::FlagSet& flags, std::string* message) {
@@ -48,20 +55,6 @@ absl::Status CheckMessage(const std::string& message) {
   return cli::Failure(cli::kExitBadArguments,
                       absl::StrCat("the message has ", message.size(), " bytes; shorten it to ",
                                    kChangeMessageBytesMax));
-}
-
-std::string LostMessageWarning(const client::Caller& caller, const client::ChangePlan& plan,
-                               std::int64_t revision) {
-  if (plan.message.empty()) return "";
-  stelepb::HistoryRequest request;
-  request.set_key(plan.changes[0].key());
-  request.set_min_revision(revision);
-  request.set_max_revision(revision);
-  const absl::StatusOr<stelepb::HistoryResponse> found = client::History(caller, request);
-  const bool is_lost = found.ok() ? !found->changes().empty() && found->changes(0).message().empty()
-                                  : absl::IsUnimplemented(found.status());
-  return is_lost ? "the message was not stored; that needs Stele 0.3.0 or later on every member"
-                 : "";
 }
 
 absl::StatusOr<std::int64_t> RevisionOfFlag(const client::Caller& caller, const std::string& flag,

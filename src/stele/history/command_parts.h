@@ -27,15 +27,13 @@ class KeyArgument {
   std::string prefix_ = "false";
 };
 
-// For flags whose prefix is joined with names, where /app and db would give /appdb.
+// A prefix must be empty or end in ASCII punctuation. /svc/web would also match its neighbour
+// /svc/webhooks/url, and joined with the name `port` it would give /svc/webport.
 absl::Status RefuseOpenPrefix(const std::string& prefix);
 
 // -m MESSAGE.
 void RegisterMessage(cli::FlagSet& flags, std::string* message);
 absl::Status CheckMessage(const std::string& message);
-// What to tell the user if the server has not stored the plan's message with `revision`, or "".
-std::string LostMessageWarning(const client::Caller& caller, const client::ChangePlan& plan,
-                               std::int64_t revision);
 
 // The revision that the value of a flag names.
 absl::StatusOr<std::int64_t> RevisionOfFlag(const client::Caller& caller, const std::string& flag,

@@ -73,9 +73,6 @@ absl::StatusOr<std::string> RunEditor(const fs::path& draft, const std::string& 
   if (value.ends_with('\n') && !original.ends_with('\n')) {
     value.pop_back();
     if (value.ends_with('\r') && !original.ends_with('\r')) value.pop_back();
-    if (value != original && value.find('\n') != std::string::npos) {
-      Warn("the final line feed is left out, because the value had none; end with two to keep one");
-    }
   }
   return value;
 }
@@ -165,8 +162,6 @@ class EditCommand {
       PrintChange(plan.changes[0], {read_at, absl::StrCat("revision ", *revision)}, view);
       cli::PrintResult(absl::StrCat("Saved in revision ", *revision, ".\n"),
                        PlanJson(plan, {*revision}));
-      const std::string lost = LostMessageWarning(caller, plan, *revision);
-      if (!lost.empty()) Warn(lost);
     } else if (absl::IsAborted(revision.status())) {
       client::RangeReader reader(caller, plan.range, 0);
       client::KeyChange theirs{.before = plan.changes[0].before, .after = std::nullopt};
@@ -190,6 +185,7 @@ std::vector<cli::Command> EditCommands() {
       {"edit", "<key>", "Opens the value of a key in your editor",
        "  EDITOR=nano stele edit /config/app.yaml\n\n"
        "If another client changes the key meanwhile, nothing is written and your file is kept.\n"
+       "A value without a final line feed stays without one; end with two to add one.\n"
        "On a terminal, JSON on one line is indented for editing, and JSON must stay valid.\n",
        Prepare<EditCommand>}};
 }

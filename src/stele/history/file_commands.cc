@@ -3,14 +3,12 @@
 #include <cstddef>
 #include <cstdio>
 #include <iostream>
-#include <map>
 #include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
-#include "src/base/text/yaml_pitfalls.h"
 #include "src/command/confirm.h"
 #include "src/command/own_connection.h"
 #include "src/command/result.h"
@@ -19,10 +17,8 @@
 #include "src/stele/history/key_file.h"
 #include "src/stele/history/key_source.h"
 #include "src/stele/history/list_changes.h"
-#include "src/stele/history/open_prefix.h"
 #include "src/stele/history/own_records.h"
 #include "src/stele/history/plan_review.h"
-#include "src/stele/values/secrets.h"
 
 namespace stele::history {
 namespace {
@@ -37,6 +33,7 @@ class ExportCommand {
   absl::Status Run(cli::Session& session, const client::Caller& caller,
                    const Arguments& arguments) const {
     STELE_TRY_ASSIGN(std::string prefix, keys_.Text(arguments));
+    STELE_TRY(RefuseOpenPrefix(prefix));  // `apply` would refuse the file
     STELE_TRY_ASSIGN(const std::int64_t at, at_.empty() ? 0 : RevisionOfFlag(caller, "--at", at_));
     absl::Status too_large = absl::ResourceExhaustedError(
         absl::StrCat("the file would be larger than ", kFileMebibytesMax,
@@ -69,12 +66,6 @@ class ExportCommand {
     if (!std::cout || std::ferror(stdout) != 0) return absl::DataLossError("cannot write the file");
     if (omits_own_records) std::cerr << kOwnRecordsNote;
     if (leased > 0) std::cerr << "Keys left out because they have a lease: " << leased << "\n";
-    if (IsOpenPrefix(file.prefix)) Warn(OpenPrefixWarning(file.prefix));
-    if (file.values.size() > client::kPlannedKeysMax) {
-      Warn(absl::StrCat("the file has ", file.values.size(),
-                        " keys, and one `stele apply` changes ", "at most ",
-                        client::kPlannedKeysMax, "; for a backup, use `stele snapshot save`"));
-    }
     return absl::OkStatus();
   }
 
@@ -82,6 +73,8 @@ class ExportCommand {
   KeyArgument keys_;
   std::string at_;
 };
+
+bool Deletes(const client::KeyChange& change) { return !change.after; }
 
 class ApplyCommand {
  public:
@@ -92,9 +85,7 @@ class ApplyCommand {
     flags.Shorthand('f');
     flags.AddRepeated("prefix", &prefix_,
                       "Where the keys go; not needed for a file from `stele export`");
-    flags.Add("format", &format_,
-              "With --prefix: nested, toml, ini, env, properties, consul or export; "
-              "by default it is detected");
+    flags.Add("format", &format_, "Instead of the extension: " + FormatNames());
     flags.Add("prune", &prunes_, "Delete keys under the prefix that the file does not list");
     flags.Add("check", &checks_, "Only show the diff, and exit with 1 if there is one");
     flags.Add("profile", &profiles_, "The active profiles of a Spring file with several documents");
@@ -114,17 +105,14 @@ class ApplyCommand {
                           "name one file with -f; for several files, run apply once for each");
     }
     const std::string& path = paths_.empty() ? arguments[0] : paths_[0];
-    STELE_TRY_ASSIGN(const KeySource source, Read(path, review.view));
-    const KeyFile& file = source.keys;
-    for (const std::string& warning : source.warnings) Warn(Masked(warning, review.view));
-    WarnOfPrefix(file);
+    STELE_TRY_ASSIGN(const KeyFile file, Read(path));
     const cli::KeyGrant grant =
         checks_ ? cli::KeyGrant::Read(file.prefix) : cli::KeyGrant::ReadWrite(file.prefix);
     const bool waits = !checks_ && !review.is_dry_run && (waits_ || !awaited_.name.empty());
     AwaitedRollouts awaited = {awaited_.name, file.prefix, awaited_.timeout,
                                review.view.hides_values};
     if (waits) STELE_TRY(waiter_.check_access(caller, awaited, {grant}));
-    absl::StatusOr<client::ChangePlan> plan = Plan(caller, source);
+    absl::StatusOr<client::ChangePlan> plan = Plan(caller, file);
     if (!plan.ok()) return cli::WithGrantAdvice(SuggestBatches(plan.status()), {grant});
     plan->message = review_.message();
     review.verb = "apply";
@@ -138,8 +126,8 @@ class ApplyCommand {
           absl::StrCat("The prefix is empty, so --prune covers the whole store.\nApply ",
                        PlanSummary(*plan), "?"),
           &review);
-    } else if (prunes_ && !review_.is_confirmed()) {
-      GuardDeletes(file.prefix, *plan, &review);
+    } else if (prunes_ && cli::HasTerminal() && std::ranges::any_of(plan->changes, Deletes)) {
+      review_.RequireConfirmation(absl::StrCat("Apply ", PlanSummary(*plan), "?"), &review);
     }
     for (const client::KeyChange& change : plan->changes) {
       if (waits) awaited.changed_keys.push_back(change.key());
@@ -164,26 +152,19 @@ class ApplyCommand {
                         keys);
   }
 
-  static std::string Masked(const std::string& message, const values::ViewOptions& view) {
-    return view.masks ? text::WithoutValues(message, values::kMask) : message;
-  }
-
-  absl::StatusOr<KeySource> Read(const std::string& path, const values::ViewOptions& view) const {
-    const std::optional<SourceFormat> format = SourceFormatNamed(format_);
-    if (!format) {
-      return cli::Failure(cli::kExitBadArguments,
-                          "--format must be nested, toml, ini, env, properties, consul or export");
+  absl::StatusOr<KeyFile> Read(const std::string& path) const {
+    if (!format_.empty() && !IsFormatName(format_)) {
+      return cli::Failure(cli::kExitBadArguments, "--format must be " + FormatNames());
     }
-    if (prefix_.size() > 1 || (!has_prefix() && !profiles_.empty()) ||
-        (!has_prefix() && !format_.empty() && format != SourceFormat::kExport)) {
+    if (prefix_.size() > 1 || (!has_prefix() && !profiles_.empty())) {
       return cli::Failure(cli::kExitBadArguments, "give --prefix once, to say where the keys go");
     }
-    if (has_prefix()) STELE_TRY(RefuseOpenPrefix(prefix_[0]));
-    absl::StatusOr<KeySource> source = ReadKeySource(
-        path, has_prefix() ? std::optional(prefix_[0]) : std::nullopt, *format, profiles_);
-    if (source.ok()) return source;
-    return cli::Failure(cli::kExitInvalidInput,
-                        Masked(std::string(source.status().message()), view));
+    absl::StatusOr<KeyFile> file = ReadKeys(
+        {path, has_prefix() ? std::optional(prefix_[0]) : std::nullopt, format_, profiles_});
+    if (!file.ok())
+      return cli::Failure(cli::kExitInvalidInput, std::string(file.status().message()));
+    STELE_TRY(RefuseOpenPrefix(file->prefix));
+    return file;
   }
 
   static absl::Status Check(const client::ChangePlan& plan, const Review& review) {
@@ -194,86 +175,21 @@ class ApplyCommand {
                                                       "; apply would write ", PlanSummary(plan)));
   }
 
-  absl::StatusOr<client::ChangePlan> Plan(const client::Caller& caller,
-                                          const KeySource& source) const {
-    client::KeyFilter prunes;
-    std::string doubtful;
-    std::map<std::string, std::string> former_keys;  // by the key that takes the place of each
-    const auto is_numbered = [&](const auto& each) { return MayBeInList(source, each.first); };
-    if (prunes_ || source.has_implied_lists || !source.lists.empty() ||
-        std::ranges::any_of(source.keys.values, is_numbered)) {
-      prunes = [&](const std::string& key) {
-        if (const auto reshaped = ReshapedKey(source, key)) former_keys[*reshaped] = key;
-        if (prunes_ || IsInList(source, key)) return true;
-        if (doubtful.empty() && MayBeInList(source, key)) doubtful = key;
-        return false;
-      };
-    }
+  absl::StatusOr<client::ChangePlan> Plan(const client::Caller& caller, const KeyFile& file) const {
+    const auto prunes = [&](const std::string& key) { return prunes_ || IsInListOf(file, key); };
     absl::StatusOr<client::ChangePlan> plan =
-        client::PlanValues(caller, client::KeyRange::Prefix(source.keys.prefix), source.keys.values,
-                           prunes, checks_ ? client::PlanSize::kBatches : review_.size());
-    if (plan.ok()) STELE_TRY(GuardReshaped(*plan, former_keys));
+        client::PlanValues(caller, client::KeyRange::Prefix(file.prefix), file.values, prunes,
+                           checks_ ? client::PlanSize::kBatches : review_.size());
     if (!plan.ok() || prunes_) return plan;
-    if (!doubtful.empty()) {
-      Warn(text::Quoted(doubtful) +
-           " is not in the file and stays, because the file does not mark it as part of a list. "
-           "If it is one, add --prune, or old and new items are mixed");
+    if (const std::optional<std::string> key = FindLeftoverOfList(file, plan->changes)) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          "nothing was changed: ", text::Quoted(*key),
+          " is not in the file, and would mix the stored list with the new one; add --prune, or "
+          "move or delete that key"));
     }
-    if (const auto spared = SpareAddedFields(source, &plan->changes); !spared.empty()) {
-      Warn(text::Quoted(spared.front()) +
-           " is not in the file, and stays until its item changes or its list gets shorter; "
-           "--prune deletes it");
-    }
+    std::erase_if(plan->changes, Deletes);
+    plan->skipped.clear();
     return plan;
-  }
-
-  // Readers of the former key would keep a value that the file no longer has.
-  absl::Status GuardReshaped(const client::ChangePlan& plan,
-                             const std::map<std::string, std::string>& former_keys) const {
-    for (const client::KeyChange& change : plan.changes) {
-      const auto former = former_keys.find(change.key());
-      if (change.before || former == former_keys.end()) continue;
-      const std::string message =
-          absl::StrCat(text::Quoted(former->second), " becomes ", text::Quoted(change.key()),
-                       ", because only a repeated name is a list; change what reads it");
-      if (!prunes_ && !checks_) {
-        return absl::FailedPreconditionError("nothing was changed: " + message +
-                                             ", and then add --prune");
-      }
-      Warn(message);
-    }
-    return absl::OkStatus();
-  }
-
-  // A terminal is asked about any delete. A script needs --yes only to delete neighbours.
-  static void GuardDeletes(const std::string& prefix, const client::ChangePlan& plan,
-                           Review* review) {
-    const auto deletes = [](const client::KeyChange& change) { return !change.after; };
-    const auto neighbour = std::ranges::find_if(plan.changes, [&](const client::KeyChange& change) {
-      return deletes(change) && IsNeighbour(prefix, change.key());
-    });
-    const std::string danger =
-        neighbour == plan.changes.end()
-            ? ""
-            : absl::StrCat("--prune would delete ", text::Quoted(neighbour->key()),
-                           ", which is outside ", text::Quoted(prefix + "/"));
-    if (cli::HasTerminal() && std::ranges::any_of(plan.changes, deletes)) {
-      review->question =
-          absl::StrCat(danger, danger.empty() ? "" : ".\n", "Apply ", PlanSummary(plan), "?");
-    } else if (!danger.empty()) {
-      review->refusal = absl::FailedPreconditionError(absl::StrCat(
-          "nothing was changed: ", danger, "; end the prefix with a slash, or add --yes"));
-    }
-  }
-
-  static void WarnOfPrefix(const KeyFile& file) {
-    if (IsOpenPrefix(file.prefix)) Warn(OpenPrefixWarning(file.prefix));
-    const auto repeated = file.values.lower_bound(file.prefix + file.prefix);
-    if (!file.prefix.empty() && repeated != file.values.end() &&
-        repeated->first.starts_with(file.prefix + file.prefix)) {
-      Warn("names under `keys:` are added to the prefix, which gives " +
-           text::Quoted(repeated->first));
-    }
   }
 
   const RolloutWaiter waiter_;
@@ -300,12 +216,12 @@ std::vector<cli::Command> FileCommands(RolloutWaiter waiter) {
       {"apply", "-f <file>", "Makes the keys under a prefix match a file",
        "  stele apply -f config.yaml --dry-run\n"
        "  stele apply -f config.yaml --prune -m \"release 12\"\n"
-       "  stele apply -f values.yaml --prefix /config/    also JSON, TOML, INI, .env, Consul's "
-       "export, a "
-       "directory\n"
+       "  stele apply -f values.yaml --prefix /config/    also JSON, TOML, INI, .env, a directory\n"
+       "  stele apply -f my.cnf --format mysql --prefix /config/\n"
        "  stele apply -f config/ --prefix /config/ --prune --check\n\n"
        "Shows the diff and applies it in one revision, or fails if the keys change meanwhile.\n"
-       "On a terminal, --prune asks before it deletes keys.\n",
+       "Only --prune deletes keys, and on a terminal it asks first.\n"
+       "A pipe or a log gets only the keys, unless --show-secrets is given.\n",
        [waiter](cli::FlagSet& flags) {
          return cli::PrepareGiven(std::make_shared<ApplyCommand>(waiter), flags);
        }},

@@ -16,7 +16,6 @@
 #include "src/command/own_grants.h"
 #include "src/stele/history/command_parts.h"
 #include "src/stele/history/commands.h"
-#include "src/stele/history/open_prefix.h"
 #include "src/stele/history/partial_history.h"
 #include "src/stele/history/plan_review.h"
 #include "src/stele/history/point.h"
@@ -191,9 +190,6 @@ class HistoryCommand {
       request.set_page(page->next_page());
     } while (!request.page().empty() && (limit_ <= 0 || shown < limit_));
     table.Print();
-    if (request.since_ms() > absl::ToUnixMillis(absl::Now() + absl::Seconds(1))) {
-      Warn(absl::StrCat("--since is in the future: ", client::TimeText(request.since_ms() - 1)));
-    }
     if (shown == 0) {
       std::cerr << "No changes" << (keys_.is_prefix() ? ".\n" : "; add --prefix for a prefix.\n");
     }
@@ -221,6 +217,10 @@ class HistoryCommand {
     }
     if (const auto* revision = std::get_if<std::int64_t>(&*since)) {
       request.set_min_revision(std::min(*revision, INT64_MAX - 1) + 1);
+    } else if (std::get<absl::Time>(*since) > absl::Now() + absl::Seconds(1)) {
+      return absl::OutOfRangeError(
+          "--since is in the future: " +
+          client::TimeText(absl::ToUnixMillis(std::get<absl::Time>(*since))));
     } else {
       request.set_since_ms(absl::ToUnixMillis(std::get<absl::Time>(*since)) + 1);
     }
@@ -307,6 +307,7 @@ class RevertCommand {
                    const Arguments& arguments) const {
     STELE_TRY_ASSIGN(Review review, review_.Begin());
     STELE_TRY_ASSIGN(const client::KeyRange range, keys_.Range(arguments));
+    if (keys_.is_prefix()) STELE_TRY(RefuseOpenPrefix(keys_.Text(arguments).value_or("")));
     const absl::StatusOr<client::Target> to =
         client::ResolveTarget(caller, range, to_, client::LocalZone());
     if (!to.ok()) return BlameFlag("--to", to.status());
@@ -315,12 +316,6 @@ class RevertCommand {
     if (!plan.ok()) return SuggestBatches(plan.status());
     plan->message = review_.message();
     PrintTarget(*to);
-    const std::string prefix = keys_.Text(arguments).value_or("");
-    if (std::ranges::any_of(plan->changes, [&prefix](const client::KeyChange& change) {
-          return IsNeighbour(prefix, change.key());
-        })) {
-      Warn(OpenPrefixWarning(prefix));
-    }
     review.verb = "revert";
     review.past_verb = "Reverted";
     review.target = absl::StrCat("revision ", to->revision);

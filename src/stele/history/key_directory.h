@@ -10,6 +10,6 @@ namespace stele::history {
 
 // Leaves out names that start with a dot or end with a tilde. A link must lead to a file in the
 // tree.
-absl::StatusOr<KeySource> ReadKeyDirectory(const std::string& path, const std::string& prefix);
+absl::StatusOr<KeyFile> ReadKeyDirectory(const std::string& path, const std::string& prefix);
 
 }  // namespace stele::history

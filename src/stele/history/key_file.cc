@@ -1,16 +1,11 @@
 #include "src/stele/history/key_file.h"
 
 #include <algorithm>
-#include <optional>
 #include <utility>
-#include <vector>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "src/base/text/printable.h"
-#include "src/base/text/report.h"
-#include "src/base/text/yaml_tree.h"
-#include "src/stele/history/documents.h"
 
 namespace stele::history {
 namespace {
@@ -20,7 +15,7 @@ using Kind = Node::Kind;
 
 class KeyFileReader {
  public:
-  KeyFileReader(const std::string& file, text::Report* report) : file_(file), report_(*report) {}
+  KeyFileReader(const std::string& file, text::Report& report) : file_(file), report_(report) {}
 
   KeyFile Read(const Node& document) {
     const auto prefix = std::ranges::find(document.children, "prefix", &Node::key);
@@ -62,9 +57,12 @@ class KeyFileReader {
     }
     for (const Node& entry : section.children) {
       if (RepeatsPrefixTooOften(keys_)) break;
-      const std::string key = keys_.prefix + (section.key == "keys" ? WithEscapesInUtf8(entry.key)
-                                                                    : FromBase64(entry, entry.key));
-      WarnOfNull(entry, entry.key, file_, &report_);
+      const std::string key =
+          keys_.prefix + (section.key == "keys" ? entry.key : FromBase64(entry, entry.key));
+      if (section.key == "keys" && RepeatsPrefix(keys_.prefix, entry.key)) {
+        Error(entry,
+              "names under `keys:` are added to the prefix; remove the prefix from this one");
+      }
       if (key.empty()) Error(entry, "a key cannot be empty");
       if (!keys_.values.emplace(key, BytesOf(entry)).second) {
         Error(entry, absl::StrCat("key ", text::Quoted(entry.key), " is there twice"));
@@ -73,7 +71,7 @@ class KeyFileReader {
   }
 
   std::string BytesOf(const Node& node) {
-    if (node.kind == Kind::kScalar || node.kind == Kind::kNull) return WithEscapesInUtf8(node.text);
+    if (node.kind == Kind::kScalar || node.kind == Kind::kNull) return node.text;
     const bool is_base64 =
         node.kind == Kind::kMap && node.children.size() == 1 && node.children[0].key == "base64" &&
         node.children[0].kind != Kind::kMap && node.children[0].kind != Kind::kList;
@@ -87,7 +85,7 @@ class KeyFileReader {
   std::string FromBase64(const Node& node, const std::string& text) {
     std::string bytes;
     if (!absl::Base64Unescape(text, &bytes)) {
-      Error(node, absl::StrCat(text::Quoted(text), " is not base64"));
+      Error(node, absl::StrCat("the text for ", text::Quoted(node.key), " is not base64"));
     }
     return bytes;
   }
@@ -99,23 +97,8 @@ class KeyFileReader {
 
 }  // namespace
 
-absl::StatusOr<KeyFile> ParseKeyFile(const std::string& text, const std::string& file,
-                                     std::vector<std::string>* warnings) {
-  text::Report report;
-  CheckEncoding(text, file, &report);
-  if (!report.status().ok()) return report.status();
-  const std::optional<std::vector<Node>> documents =
-      ParseJsonOrYaml(text, file, Depth::kKeyFile, &report);
-  KeyFile keys;
-  if (documents && documents->size() > 1) {
-    report.Error({file, (*documents)[1].line}, "a second document; use one file for each prefix");
-  } else if (documents) {
-    const Node none;
-    keys = KeyFileReader(file, &report).Read(documents->empty() ? none : documents->front());
-  }
-  if (!report.status().ok()) return report.status();
-  if (warnings != nullptr) *warnings = report.warnings();
-  return keys;
+KeyFile KeyFileOf(const Node& document, const std::string& file, text::Report& report) {
+  return KeyFileReader(file, report).Read(document);
 }
 
 }  // namespace stele::history

@@ -4,9 +4,9 @@
 #include <cstddef>
 #include <map>
 #include <string>
-#include <vector>
 
-#include "absl/status/statusor.h"
+#include "src/base/text/report.h"
+#include "src/base/text/yaml_tree.h"
 
 namespace stele::history {
 
@@ -17,17 +17,20 @@ struct KeyFile {
   friend bool operator==(const KeyFile&, const KeyFile&) = default;
 };
 
-// `text` is YAML or JSON in UTF-8. Errors name `file` and, for YAML, the line. `warnings` gets the
-// places where the result may not be what the author meant.
-absl::StatusOr<KeyFile> ParseKeyFile(const std::string& text, const std::string& file,
-                                     std::vector<std::string>* warnings = nullptr);
+// `document` is the YAML or JSON of `file`.
+KeyFile KeyFileOf(const text::Node& document, const std::string& file, text::Report& report);
+
+// Whether the name is a whole key that was put under `keys:`, as /c/a under the prefix /c/.
+inline bool RepeatsPrefix(const std::string& prefix, const std::string& name) {
+  return prefix.starts_with('/') && name.starts_with(prefix);
+}
 
 // Each key holds a copy of the prefix, so a small file with a long prefix could fill the memory.
 inline bool RepeatsPrefixTooOften(const KeyFile& keys) {
   return keys.prefix.size() * keys.values.size() > std::size_t{256} << 20U;
 }
 
-// ParseKeyFile reads both back exactly, whatever the bytes are.
+// `stele apply` reads both back exactly, whatever the bytes are.
 std::string KeyFileYaml(const KeyFile& keys);
 std::string KeyFileJson(const KeyFile& keys);
 

@@ -107,7 +107,7 @@ std::string KeyFileYaml(const KeyFile& keys) {
   std::string encoded;
   for (const auto& [key, value] : keys.values) {
     const std::string name = key.substr(keys.prefix.size());
-    if (IsTextName(name)) {
+    if (IsTextName(name) && !RepeatsPrefix(keys.prefix, name)) {
       named += YamlEntry(YamlText(name), value);
     } else {
       encoded += YamlEntry(InQuotes(absl::Base64Escape(name)), value);
@@ -123,7 +123,7 @@ std::string KeyFileJson(const KeyFile& keys) {
   std::string encoded;
   for (const auto& [key, value] : keys.values) {
     const std::string name = key.substr(keys.prefix.size());
-    const bool is_text = IsQuotable(name);
+    const bool is_text = IsTextName(name) && !RepeatsPrefix(keys.prefix, name);
     std::string& section = is_text ? named : encoded;
     absl::StrAppend(&section, section.empty() ? "\n    " : ",\n    ",
                     InQuotes(is_text ? name : absl::Base64Escape(name)), ": ", JsonValue(value));

@@ -1,24 +1,25 @@
 #include "src/stele/history/key_source.h"
 
 #include <algorithm>
+#include <array>
 #include <filesystem>
-#include <map>
+#include <set>
 #include <system_error>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "absl/strings/strip.h"
-#include "src/base/status_macros.h"
 #include "src/base/text/env_file.h"
 #include "src/base/text/ini_file.h"
+#include "src/base/text/json_file.h"
 #include "src/base/text/printable.h"
 #include "src/base/text/properties_file.h"
 #include "src/base/text/text_file.h"
 #include "src/base/text/toml_file.h"
-#include "src/stele/history/documents.h"
 #include "src/stele/history/key_directory.h"
 #include "src/stele/history/own_records.h"
 #include "src/stele/history/spring_profiles.h"
@@ -29,6 +30,18 @@ namespace {
 using text::Node;
 using Kind = Node::Kind;
 
+// Each of these formats is also an extension.
+constexpr std::array kExtensions = {"yaml", "json", "toml", "env", "properties", "ini"};
+
+// In lower case and without the dot. `.env` and `.env.production` count as "env".
+std::string ExtensionOf(const std::string& path) {
+  const std::filesystem::path name = absl::AsciiStrToLower(path.substr(path.rfind('/') + 1));
+  std::string extension = name.extension().string().erase(0, 1);
+  if (extension == "yml") return "yaml";
+  if (std::ranges::contains(kExtensions, extension)) return extension;
+  return (name.string() + ".").starts_with(".env.") ? "env" : extension;
+}
+
 // Consul's HTTP API capitalises the names that its export has in lower case.
 const Node* FieldOf(const Node& map, absl::string_view name) {
   const auto found = std::ranges::find_if(
@@ -36,71 +49,53 @@ const Node* FieldOf(const Node& map, absl::string_view name) {
   return map.kind != Kind::kMap || found == map.children.end() ? nullptr : &*found;
 }
 
-SourceFormat FormatOf(const Node& document) {
-  if (document.kind == Kind::kList && !document.children.empty() &&
-      FieldOf(document.children[0], "key") != nullptr &&
-      FieldOf(document.children[0], "flags") != nullptr) {
-    return SourceFormat::kConsul;
-  }
-  const bool is_export =
-      FieldOf(document, "prefix") != nullptr && document.children.size() > 1 &&
-      std::ranges::all_of(document.children, [](const Node& section) {
-        return section.key == "prefix" || section.key == "keys" || section.key == "base64_keys";
-      });
-  return is_export ? SourceFormat::kExport : SourceFormat::kNested;
-}
-
-bool HasEnvName(const std::string& file) {
-  const std::string name = file.substr(file.rfind('/') + 1);
-  return absl::EndsWithIgnoreCase(name, ".env") || absl::StartsWithIgnoreCase(name, ".env.");
-}
-
-// The name of the format, for those whose files are first tried as YAML; or empty.
-std::string FormatByExtension(const std::string& file) {
-  for (const char* name : {"properties", "toml", "ini"}) {
-    if (absl::EndsWithIgnoreCase(file, absl::StrCat(".", name))) return name;
-  }
-  return "";
-}
-
-bool HasSectionLine(const std::string& text) {
-  const auto lines = absl::StrSplit(text, '\n');
-  return std::any_of(lines.begin(), lines.end(), [](absl::string_view line) {
-    return line.size() > 2 && line.front() == '[' && line.back() == ']' &&
-           line.find_first_of("{,") == std::string::npos;
-  });
+bool HasShapeOfExport(const Node& document) {
+  return FieldOf(document, "prefix") != nullptr && document.children.size() > 1 &&
+         std::ranges::all_of(document.children, [](const Node& section) {
+           return section.key == "prefix" || section.key == "keys" || section.key == "base64_keys";
+         });
 }
 
 class SourceReader {
  public:
-  SourceReader(const std::string& text, const std::string& file, const std::string& prefix,
-               const text::Strings& profiles)
-      : text_(text), file_(file), profiles_(profiles) {
-    source_.keys.prefix = prefix;
+  SourceReader(const std::string& text, const KeySource& source)
+      : text_(text), source_(source), file_(SourceName(source.path)) {
+    keys_.prefix = source.prefix.value_or("");
   }
 
-  absl::StatusOr<KeySource> Read(SourceFormat format) {
-    CheckEncoding(text_, file_, &report_);
+  absl::StatusOr<KeyFile> Read(const std::string& format) {
+    CheckEncoding();
+    if (absl::StripAsciiWhitespace(text_).empty()) Error(0, "is empty");
+    if (text_.starts_with("```")) Error(1, "remove the Markdown fence (```) around the file");
+    if (!source_.profiles.empty() && format != "yaml") Error(0, "--profile is only for YAML");
     if (!report_.status().ok()) return report_.status();
-    if (format == SourceFormat::kDetect && HasEnvName(file_)) format = SourceFormat::kEnv;
-    if (format == SourceFormat::kEnv) {
+    const bool is_export = !source_.prefix || format == "export";
+    if (is_export) {
+      ReadExport(format == "export" ? ExtensionOf(source_.path) : format);
+    } else if (format == "env") {
       ReadEnv();
-    } else if (format == SourceFormat::kProperties) {
+    } else if (format == "properties") {
       ReadProperties();
-    } else if (format == SourceFormat::kToml) {
+    } else if (format == "consul") {
+      ReadConsul(text::ParseJsonFile(text_, file_, report_));
+    } else if (format == "toml") {
       AddDocument(text::ParseToml(text_, file_, report_));
-    } else if (format == SourceFormat::kIni) {
-      source_.has_implied_lists = true;
-      AddDocument(text::ParseIni(text_, file_, report_));
-    } else if (format != SourceFormat::kExport) {
-      format = ReadDocument(format);
+    } else if (const text::IniDialect* dialect = text::IniDialectNamed(format)) {
+      AddDocument(text::ParseIni(text_, file_, *dialect, report_));
+    } else if (source_.profiles.empty()) {
+      AddDocument(OnlyDocument(format));
+      RefuseIgnoredProfile();
+    } else if (auto documents = text::ParseLiteralYaml(text_, file_, report_)) {
+      for (const Node& each :
+           ActiveDocuments(*std::move(documents), source_.profiles, file_, &report_)) {
+        AddDocument(each);
+      }
     }
-    if (format == SourceFormat::kExport) return ReadExport();
     if (!report_.status().ok()) return report_.status();
     // With --prune, a file that was cut short would delete every key.
-    if (source_.keys.values.empty()) return absl::InvalidArgumentError(file_ + " has no keys");
-    source_.warnings = report_.warnings();
-    return std::move(source_);
+    if (!is_export && keys_.values.empty())
+      return absl::InvalidArgumentError(file_ + " has no keys");
+    return std::move(keys_);
   }
 
  private:
@@ -109,32 +104,56 @@ class SourceReader {
 
   void Error(int line, const std::string& message) { report_.Error({file_, line}, message); }
 
+  void CheckEncoding() {
+    int number = 0;
+    for (const absl::string_view line : absl::StrSplit(text_, '\n')) {
+      ++number;
+      if (text::IsUtf8({line.data(), line.size()})) continue;
+      return Error(number, "is not UTF-8; save the file as UTF-8");
+    }
+  }
+
+  // Of JSON, or else of YAML. Null if the file is empty or invalid.
+  Node OnlyDocument(const std::string& format) {
+    if (format == "json") return text::ParseJsonFile(text_, file_, report_);
+    auto documents = text::ParseLiteralYaml(text_, file_, report_);
+    if (!documents || documents->empty()) return {};
+    if (documents->size() > 1) {
+      Error((*documents)[1].line,
+            "a second document; use one file for each prefix, or merge Spring's documents with "
+            "--profile NAME or --profile default");
+    }
+    return std::move(documents->front());
+  }
+
   // Returns whether there is room for more keys.
   bool Spend(const std::string& name) {
-    key_bytes_ += source_.keys.prefix.size() + name.size();
+    key_bytes_ += keys_.prefix.size() + name.size();
     if (key_bytes_ > kKeyBytesMax) Error(0, "the keys are too long for so many; split the file");
     return key_bytes_ <= kKeyBytesMax;
   }
 
   void Add(int line, const std::string& name, std::string value) {
     if (!Spend(name)) return;
-    const std::string key = source_.keys.prefix + name;
+    const std::string key = keys_.prefix + name;
     if (key.empty()) Error(line, "a key cannot be empty");
-    if (!source_.keys.values.emplace(key, std::move(value)).second) {
+    if (!keys_.values.emplace(key, std::move(value)).second) {
       Error(line, absl::StrCat("key ", text::Quoted(name), " is there twice"));
     }
   }
 
-  absl::StatusOr<KeySource> ReadExport() {
-    STELE_TRY_ASSIGN(const KeyFile exported, ParseKeyFile(text_, file_, &source_.warnings));
+  void ReadExport(const std::string& syntax) {
+    const Node document = OnlyDocument(syntax);
+    if (!report_.status().ok()) return;
+    KeyFile exported = KeyFileOf(document, file_, report_);
+    if (!source_.prefix || keys_.prefix == exported.prefix) {
+      keys_ = std::move(exported);
+      return;
+    }
     for (const auto& [key, value] : exported.values) {
-      if (source_.keys.prefix != exported.prefix && IsUnnamedOwnRecord(exported.prefix, key)) {
-        continue;
-      }
+      if (IsUnnamedOwnRecord(exported.prefix, key)) continue;
       Add(0, key.substr(exported.prefix.size()), value);
     }
-    if (!report_.status().ok()) return report_.status();
-    return std::move(source_);
   }
 
   void ReadEnv() {
@@ -145,108 +164,61 @@ class SourceReader {
 
   void ReadProperties() {
     for (auto& [name, value] : text::ParseProperties(text_, file_, report_)) {
-      const std::string key = WithListFolders(name, "");
-      if (value.empty()) source_.lists.insert(source_.keys.prefix + key + "/");
-      Add(0, key, std::move(value));
+      Add(0, WithListFolders(name), std::move(value));
     }
-  }
-
-  // Returns the format, and reads all but kExport.
-  SourceFormat ReadDocument(SourceFormat format) {
-    has_binary_tag_ = absl::StrContains(text_, "!!binary");
-    const auto documents = ParseJsonOrYaml(text_, file_, Depth::kAny, &report_);
-    if (!documents || documents->empty()) return format;
-    if (format == SourceFormat::kDetect) CheckForAssignments(*documents, text_, file_, &report_);
-    if ((format == SourceFormat::kDetect || format == SourceFormat::kNested) &&
-        (!profiles_.empty() || (documents->size() > 1 && IsSpringFile(file_, *documents)))) {
-      has_profiles_ = true;
-      for (const Node& each : ActiveDocuments(*documents, profiles_, file_, &report_)) {
-        AddDocument(each);
-      }
-      return SourceFormat::kNested;
-    }
-    if (documents->size() > 1) {
-      Error(
-          (*documents)[1].line,
-          "a second document; use one file for each prefix, or merge them with --profile default");
-    }
-    const Node& document = documents->front();
-    if (format == SourceFormat::kDetect) format = FormatOf(document);
-    if (format == SourceFormat::kConsul) ReadConsul(document);
-    if (format == SourceFormat::kNested) AddDocument(document);
-    WarnOfIgnoredProfile();
-    return format;
   }
 
   void AddDocument(const Node& document) {
-    if (document.kind == Kind::kMap) {
-      AddChildren(document, "");
-    } else {
+    if (document.kind == Kind::kNull || !report_.status().ok()) return;
+    if (document.kind != Kind::kMap) {
       Error(document.line,
-            "expected `name: value` pairs; for NAME=value lines, add --format env, toml or ini");
+            "expected `name: value` pairs; for NAME=value lines add --format env, toml or ini, and "
+            "for Consul's export --format consul");
+    } else if (source_.format.empty() && HasShapeOfExport(document)) {
+      Error(0, "has its own prefix; leave out --prefix, or move its keys with --format export");
+    } else {
+      AddChildren(document, "");
     }
   }
 
   // With profiles, `servers[0].host` is the same key as in the list that it replaces.
-  std::string NameOf(const Node& field, const std::string& folder) {
-    const std::string name = WithEscapesInUtf8(field.key);
-    return has_profiles_ ? WithListFolders(name, folder) : name;
+  std::string NameOf(const Node& field) {
+    return source_.profiles.empty() ? field.key : WithListFolders(field.key);
   }
 
-  std::string WithListFolders(std::string name, const std::string& folder) {
-    for (std::size_t at = FindListIndex(name); at != std::string::npos && Spend(folder + name);
+  std::string WithListFolders(std::string name) {
+    for (std::size_t at = FindListIndex(name); at != std::string::npos && Spend(name);
          at = FindListIndex(name, at)) {
       const std::size_t end = name.find(']', at);
       name.erase(end, 1);
       if (name[end] == '.') name[end] = '/';
       name[at] = '/';
-      source_.lists.insert(source_.keys.prefix + folder + name.substr(0, at + 1));
     }
     return name;
   }
 
-  void WarnOfIgnoredProfile() {
+  void RefuseIgnoredProfile() {
     for (const char* name :
          {"spring.profiles", "spring/profiles", "spring.config.activate.on-profile",
           "spring/config/activate/on-profile"}) {
-      if (!source_.keys.values.contains(source_.keys.prefix + name)) continue;
-      report_.Warn(
-          {file_},
-          "its only document is read although it is for a profile; add --profile to check that");
+      if (!keys_.values.contains(keys_.prefix + name)) continue;
+      Error(0, "its document is for a Spring profile; add --profile");
     }
-  }
-
-  void AddScalar(const Node& node, const std::string& name) {
-    WarnOfNull(node, name, file_, &report_);
-    // This is what remains of a list when its last item is removed.
-    if (node.text.empty() || node.is_null_word) {
-      source_.lists.insert(source_.keys.prefix + name + "/");
-    }
-    Add(node.line, name, WithEscapesInUtf8(node.text));
   }
 
   void AddChildren(const Node& parent, const std::string& folder) {
     if (!Spend(folder)) return;
-    if (parent.kind == Kind::kList) source_.lists.insert(source_.keys.prefix + folder);
-    if (parent.kind == Kind::kList && parent.children.empty() &&
-        !std::exchange(has_empty_list_, true)) {
-      report_.Warn(
-          {file_, parent.line},
-          "an empty list stores no key; to empty the list of an earlier --prefix, write \"\"");
-    }
     std::set<std::string> names;
     for (const Node& child : parent.children) {
       if (key_bytes_ > kKeyBytesMax) return;
       const std::string name =
           folder + (parent.kind == Kind::kList ? absl::StrCat(&child - parent.children.data())
-                                               : NameOf(child, folder));
+                                               : NameOf(child));
       if (!names.insert(name).second) {
         Error(child.line, absl::StrCat("key ", text::Quoted(name), " is there twice"));
-      } else if (child.kind == Kind::kScalar || child.kind == Kind::kNull) {
-        AddScalar(child, name);
-      } else if (has_binary_tag_ && child.children.size() == 1 &&
-                 child.children[0].key == "base64") {
-        Add(child.line, name, Decoded(child.children[0], name));
+      } else if (child.kind != Kind::kMap && child.children.empty()) {
+        // An empty list is an empty value, which overrides the list of an earlier layer.
+        Add(child.line, name, child.text);
       } else {
         AddChildren(child, name + "/");
       }
@@ -264,8 +236,8 @@ class SourceReader {
             "expected a list of objects with `key` and `value`, as from `consul kv export`");
       }
       if (const Node* flags = FieldOf(entry, "flags"); flags != nullptr && flags->text != "0") {
-        report_.Warn({file_},
-                     absl::StrCat("the flags of ", text::Quoted(key->text), " are not stored"));
+        Error(0, absl::StrCat(text::Quoted(key->text),
+                              " has flags, which no key can hold; set them to 0"));
       }
       std::string bytes = value->kind == Kind::kNull ? "" : Decoded(*value, key->text);
       const bool is_folder = key->text.ends_with('/') && bytes.empty();
@@ -285,81 +257,62 @@ class SourceReader {
   }
 
   const std::string& text_;
-  const std::string& file_;
-  const text::Strings& profiles_;
-  // The parser gives `!!binary X` as {base64: X}, which otherwise is an ordinary map.
-  bool has_binary_tag_ = false;
-  bool has_empty_list_ = false;
-  bool has_profiles_ = false;
+  const KeySource& source_;
+  const std::string file_;
   text::Report report_;
-  KeySource source_;
+  KeyFile keys_;
   std::size_t key_bytes_ = 0;
 };
 
 }  // namespace
 
-std::optional<SourceFormat> SourceFormatNamed(const std::string& name) {
-  using enum SourceFormat;
-  const std::map<std::string, SourceFormat> formats = {
-      {"", kDetect},       {"export", kExport},         {"nested", kNested}, {"env", kEnv},
-      {"consul", kConsul}, {"properties", kProperties}, {"toml", kToml},     {"ini", kIni}};
-  const auto found = formats.find(name);
-  return found == formats.end() ? std::nullopt : std::optional(found->second);
+std::string FormatNames() {
+  return absl::StrCat("export, consul, ", absl::StrJoin(kExtensions, ", "), ", or the INI dialect ",
+                      text::kIniDialectNames);
+}
+
+bool IsFormatName(const std::string& name) {
+  return name == "export" || name == "consul" || std::ranges::contains(kExtensions, name) ||
+         text::IniDialectNamed(name) != nullptr;
 }
 
 std::string SourceName(const std::string& path) {
   return path == "-" ? "standard input" : text::Printable(path);
 }
 
-absl::StatusOr<KeySource> ReadKeySource(const std::string& path,
-                                        const std::optional<std::string>& prefix,
-                                        SourceFormat format, const text::Strings& profiles) {
-  const std::string name = SourceName(path);
-  if (std::error_code ignored; path != "-" && std::filesystem::is_directory(path, ignored)) {
-    if (prefix && format == SourceFormat::kDetect) return ReadKeyDirectory(path, *prefix);
+absl::StatusOr<KeyFile> ReadKeys(const KeySource& source) {
+  const std::string name = SourceName(source.path);
+  if (std::error_code ignored;
+      source.path != "-" && std::filesystem::is_directory(source.path, ignored)) {
+    if (source.prefix && source.format.empty() && source.profiles.empty()) {
+      return ReadKeyDirectory(source.path, *source.prefix);
+    }
     return absl::InvalidArgumentError(
-        name + " is a directory, which needs --prefix and takes no --format");
+        name + " is a directory, which needs --prefix and takes no --format or --profile");
   }
-  const absl::StatusOr<std::string> text = text::ReadTextFile(path, kFileMebibytesMax);
-  if (!text.ok()) {
-    return absl::InvalidArgumentError(absl::StrCat(name, " ", text.status().message()));
-  }
-  if (prefix) return ParseKeySource(*text, name, *prefix, format, profiles);
-  KeySource source;
-  absl::StatusOr<KeyFile> keys = ParseKeyFile(*text, name, &source.warnings);
-  if (!keys.ok() && (!FormatByExtension(name).empty() || HasSectionLine(*text))) {
-    return absl::InvalidArgumentError(name + " is not from `stele export`; add --prefix");
-  }
-  if (!keys.ok()) return keys.status();
-  source.keys = *std::move(keys);
-  return source;
+  const absl::StatusOr<std::string> text = text::ReadTextFile(source.path, kFileMebibytesMax);
+  if (text.ok()) return ParseKeys(*text, source);
+  return absl::InvalidArgumentError(absl::StrCat(name, " ", text.status().message()));
 }
 
-absl::StatusOr<KeySource> ParseKeySource(const std::string& text, const std::string& file,
-                                         const std::string& prefix, SourceFormat format,
-                                         const text::Strings& profiles) {
-  absl::StatusOr<KeySource> source = SourceReader(text, file, prefix, profiles).Read(format);
-  if (format != SourceFormat::kDetect) return source;
-  const std::string extension = FormatByExtension(file);
-  if (extension.empty()) {
-    if (source.ok() || !HasSectionLine(text)) return source;
+absl::StatusOr<KeyFile> ParseKeys(const std::string& text, const KeySource& source) {
+  const std::string name = SourceName(source.path);
+  const std::string format = source.format.empty() ? ExtensionOf(source.path) : source.format;
+  if (format.empty()) {
+    absl::StatusOr<KeyFile> keys = SourceReader(text, source).Read("yaml");
+    if (keys.ok()) return keys;
     return absl::InvalidArgumentError(
-        file + " has [sections]; name its format with --format ini or --format toml");
+        absl::StrCat(keys.status().message(),
+                     "\nA file without an extension is YAML, unless --format is given."));
   }
-  absl::StatusOr<KeySource> named = SourceReader(text, file, prefix, profiles)
-                                        .Read(SourceFormatNamed(extension).value_or(format));
-  const auto has_equals = [&prefix](const auto& each) {
-    return each.first.find('=', prefix.size()) != std::string::npos;
-  };
-  if (!source.ok() || std::ranges::any_of(source->keys.values, has_equals)) return named;
-  // Earlier releases read a file of `name: value` lines as YAML, and its keys must not change.
-  if (named.ok() && named->keys != source->keys) {
-    source->warnings.push_back(absl::StrCat(file,
-                                            ": read as YAML, which gives other keys or values than "
-                                            "its name suggests; choose with --format ",
-                                            extension, " or --format nested"));
+  if (source.format.empty() && !std::ranges::contains(kExtensions, format)) {
+    return absl::InvalidArgumentError(
+        absl::StrCat(name, " has no known extension; add --format ", FormatNames()));
   }
-  return source;
+  if (!source.prefix && format != "yaml" && format != "json" && format != "export") {
+    return absl::InvalidArgumentError(name + " is not from `stele export`; add --prefix");
+  }
+  return SourceReader(text, source).Read(format);
 }
 
 }  // namespace stele::history

@@ -1,10 +1,9 @@
-// The files and directories that `stele apply` reads (docs/formats.md has the rules).
+// The files and directories that `stele apply` reads (docs/formats.md has the rules). The name or
+// the format selects one parser, and the content never does. No error quotes a value.
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -16,39 +15,25 @@ namespace stele::history {
 // Of a file, or of all files in a directory.
 inline constexpr std::size_t kFileMebibytesMax = 16;
 
-enum class SourceFormat : std::uint8_t {
-  kDetect,
-  kExport,
-  kNested,
-  kEnv,
-  kConsul,
-  kProperties,
-  kToml,
-  kIni
-};
-
-// By the value of --format; "" is kDetect.
-std::optional<SourceFormat> SourceFormatNamed(const std::string& name);
-
+// What the user has typed.
 struct KeySource {
-  KeyFile keys;
-  std::set<std::string> lists;     // the folders that hold the items of a list
-  bool has_implied_lists = false;  // repeating a name makes it a list, as in an INI file
-  std::vector<std::string> warnings;
+  std::string path;  // "-" is the standard input
+  // None: the file is as `stele export` writes it.
+  std::optional<std::string> prefix = std::nullopt;
+  std::string format = {};                 // empty: by the extension
+  std::vector<std::string> profiles = {};  // of a Spring file
 };
+
+// The values of --format, for messages.
+std::string FormatNames();
+bool IsFormatName(const std::string& name);
 
 // What messages call the path.
 std::string SourceName(const std::string& path);
 
-// Without a prefix, the file must be as `stele export` writes it. "-" is the standard input.
-absl::StatusOr<KeySource> ReadKeySource(const std::string& path,
-                                        const std::optional<std::string>& prefix,
-                                        SourceFormat format,
-                                        const std::vector<std::string>& profiles = {});
+absl::StatusOr<KeyFile> ReadKeys(const KeySource& source);
 
-// The same for the UTF-8 text of a file. Pure.
-absl::StatusOr<KeySource> ParseKeySource(const std::string& text, const std::string& file,
-                                         const std::string& prefix, SourceFormat format,
-                                         const std::vector<std::string>& profiles = {});
+// The same for the text of a file. Pure.
+absl::StatusOr<KeyFile> ParseKeys(const std::string& text, const KeySource& source);
 
 }  // namespace stele::history

@@ -1,5 +1,5 @@
-// Which stored keys of a list go when a file gives the list anew, without --prune. Items have no
-// identity but their position, so what is left of one item would become part of another. Pure.
+// Items of a list have no identity but their position, so without --prune, what is left of one item
+// would become part of another. This finds such keys, for which `apply` refuses the file. Pure.
 #pragma once
 
 #include <optional>
@@ -7,26 +7,17 @@
 #include <vector>
 
 #include "src/stele/history/key_diff.h"
-#include "src/stele/history/key_source.h"
+#include "src/stele/history/key_file.h"
 
 namespace stele::history {
 
-// Whether the key is a numbered item of one of the source's lists, or lies below one.
-bool IsInList(const KeySource& source, const std::string& key);
+// For a stored key that the file lacks: whether it is in a list that the file gives anew, or is the
+// single value in whose place the file has a list. A list is a folder with an item 0.
+bool IsInListOf(const KeyFile& file, const std::string& key);
 
-// The same for a folder in which the source has an item 0. An export or a directory cannot say
-// whether that is a list, or has numbered keys that others write.
-bool MayBeInList(const KeySource& source, const std::string& key);
-
-// The source's key for the same name as a stored key that it lacks, if that name has changed
-// between one value and several: `a/0` for `a`, or `a` for `a/0`. Only implied lists change by
-// accident.
-std::optional<std::string> ReshapedKey(const KeySource& source, const std::string& stored);
-
-// `changes` delete all keys in lists that the source lacks. Keeps the deletes
-// in a list that gets shorter and in an item that changes. Removes the others, such as that of a
-// password which was put beside an item, and returns their keys.
-std::vector<std::string> SpareAddedFields(const KeySource& source,
-                                          std::vector<client::KeyChange>* changes);
+// `changes` are those of the file, with a delete for each key of IsInListOf. Returns the first of
+// these keys that cannot stay. One in an item that is otherwise unchanged can.
+std::optional<std::string> FindLeftoverOfList(const KeyFile& file,
+                                              const std::vector<client::KeyChange>& changes);
 
 }  // namespace stele::history

@@ -63,9 +63,6 @@ absl::Status CommitInOneRevision(const client::Caller& caller, const client::Cha
   written.push_back(*revision);
   cli::Tell(
       absl::StrCat(review.past_verb, " ", PlanSummary(plan), " in revision ", *revision, ".\n"));
-  if (const std::string lost = LostMessageWarning(caller, plan, *revision); !lost.empty()) {
-    Warn(lost);
-  }
   return absl::OkStatus();
 }
 
@@ -109,8 +106,6 @@ absl::Status CommitInBatches(const client::Caller& caller, client::ChangePlan pl
   progress.reset();
   cli::Tell(absl::StrCat(review.past_verb, " ", summary, " in ", revisions, ", from ",
                          written.front(), " to ", written.back(), ".\n"));
-  const std::string lost = LostMessageWarning(caller, batches->plan(), written.front());
-  if (!lost.empty()) Warn(lost);
   return absl::OkStatus();
 }
 

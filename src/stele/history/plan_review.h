@@ -42,7 +42,6 @@ class ReviewFlags {
     return batch_size_ == 0 ? client::PlanSize::kOneRevision : client::PlanSize::kBatches;
   }
   const std::string& message() const { return message_; }
-  bool is_confirmed() const { return is_confirmed_; }
 
  private:
   ViewFlags view_;

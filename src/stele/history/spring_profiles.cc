@@ -104,20 +104,10 @@ struct ProfileExpression {
   bool is_valid = true;
 };
 
-bool IsPlaceholder(const std::string& text) {
-  return text.find_first_of("$@#") != std::string::npos;
-}
-
 // `common` has the settings of the documents without a condition.
 Profiles ActiveProfiles(text::Strings names, SpringSettings& common, Profiles& mentioned) {
-  const text::Strings& own = common["spring.profiles.active"];
-  for (const std::string& name : own) {
-    if (!IsPlaceholder(name)) mentioned.insert(name);
-  }
-  if (names.empty()) names = own;
+  for (const std::string& name : common["spring.profiles.active"]) mentioned.insert(name);
   for (const std::string& name : common["spring.profiles.include"]) names.push_back(name);
-  if (names.empty()) names = common["spring.profiles.default"];
-  if (names.empty()) names = {"default"};
   Profiles active;
   for (std::size_t i = 0; i < names.size(); ++i) {
     if (!active.insert(names[i]).second) continue;
@@ -180,19 +170,6 @@ std::size_t FindListIndex(const std::string& name, std::size_t from) {
   return std::string::npos;
 }
 
-bool IsSpringFile(const std::string& file, const std::vector<Node>& documents) {
-  const auto has = [&documents](const std::string& name) {
-    return std::ranges::any_of(documents, [&name](const Node& document) {
-      return std::ranges::any_of(document.children, [&name](const Node& child) {
-        return child.key == name || child.key.starts_with(name + ".");
-      });
-    });
-  };
-  const std::string name = file.substr(file.rfind('/') + 1);
-  return has("spring") ||
-         ((name.starts_with("application") || name.starts_with("bootstrap")) && !has("apiVersion"));
-}
-
 std::vector<Node> ActiveDocuments(std::vector<Node> documents, const text::Strings& profiles,
                                   const std::string& file, text::Report* report) {
   std::vector<SpringSettings> settings;
@@ -205,21 +182,19 @@ std::vector<Node> ActiveDocuments(std::vector<Node> documents, const text::Strin
   Profiles mentioned = {"default"};
   const Profiles active = ActiveProfiles(profiles, common, mentioned);
   std::vector<Node> chosen;
-  bool has_conditions = false;
   for (std::size_t i = 0; i < documents.size(); ++i) {
     const text::Location where = {file, documents[i].line};
     bool applies = settings[i][kOnProfile].empty();
-    has_conditions |= !applies;
     for (const std::string& condition : settings[i][kOnProfile]) {
       ProfileExpression expression = {condition, active, mentioned};
       applies |= expression.Chain(0);
       if (expression.is_valid && expression.rest.empty()) continue;
-      report->Error(where, text::Quoted(condition) + " must be a profile, or such as a & (b | !c)");
+      report->Error(where, "the condition must be a profile, or such as a & (b | !c)");
     }
     if (applies && !settings[i][kOnPlatform].empty()) {
-      report->Warn(where, "this document is left out, because it depends on a cloud platform");
+      report->Error(where, "this document depends on a cloud platform; give it a profile instead");
     } else if (applies) {
-      if (!profiles.empty()) SetActiveProfiles(documents[i], profiles);
+      SetActiveProfiles(documents[i], profiles);
       chosen.push_back(std::move(documents[i]));
     }
   }
@@ -228,15 +203,6 @@ std::vector<Node> ActiveDocuments(std::vector<Node> documents, const text::Strin
     if (mentioned.contains(profile)) continue;
     report->Error({file},
                   absl::StrCat("has no profile ", text::Quoted(profile), "; it has ", known));
-  }
-  if (profiles.empty() && has_conditions) {
-    const std::string used = text::Printable(absl::StrJoin(active, ", "));
-    const std::string advice = absl::StrCat(used, "; --profile chooses among ", known);
-    if (!IsPlaceholder(used)) {
-      report->Warn({file}, "is read with the profile " + advice);
-    } else {
-      report->Error({file}, "the active profile is a placeholder: " + advice);
-    }
   }
   RemoveOverridden(chosen);
   return chosen;

@@ -12,11 +12,8 @@ namespace stele::history {
 // Where the next index such as `[0]` starts, or npos.
 std::size_t FindListIndex(const std::string& name, std::size_t from = 0);
 
-// By its name, or by a setting under `spring`.
-bool IsSpringFile(const std::string& file, const std::vector<text::Node>& documents);
-
 // The documents that apply, in order, without their conditions and without what a later one
-// overrides. With no `profiles`, those of the file's spring.profiles.active count.
+// overrides. REQUIRES: `profiles` is not empty
 std::vector<text::Node> ActiveDocuments(std::vector<text::Node> documents,
                                         const text::Strings& profiles, const std::string& file,
                                         text::Report* report);

@@ -90,6 +90,7 @@ class UndoCommand {
     if (arguments.size() != 1 || !absl::SimpleAtoi(arguments[0], &revision) || revision <= 0) {
       return cli::Failure(cli::kExitBadArguments, "name one revision; `stele history` lists them");
     }
+    STELE_TRY(RefuseOpenPrefix(prefix_));
     absl::StatusOr<client::UndoPlan> undo = client::PlanUndo(
         caller, client::KeyRange::Prefix(prefix_), revision, includes_leased_, review_.size());
     if (!undo.ok()) return Explain(caller, revision, undo.status());

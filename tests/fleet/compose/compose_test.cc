@@ -192,18 +192,12 @@ TEST_F(ComposeTest, OwnKeysWinOverMergedOnes) {
   EXPECT_THAT((Strings{spec.user, spec.working_dir, spec.image}), ElementsAre("own", "/a", "b"));
 }
 
-TEST_F(ComposeTest, EncodingsAndLineEndsDoNotMatter) {
+TEST_F(ComposeTest, AByteOrderMarkAndLineEndsDoNotMatter) {
   const std::string plain = kEveryKey;
-  std::string little;
-  std::string big;
-  for (const char c : absl::StrReplaceAll(plain, {{"\n", "\r\n"}})) {
-    little += {c, '\0'};
-    big += {'\0', c};
-  }
   const std::vector<JobRequest> expected = Accepted(plain).jobs;
   for (const std::string& text :
-       {"\xef\xbb\xbf" + plain, absl::StrReplaceAll(plain, {{"\n", "\r"}}), "\xff\xfe" + little,
-        "\xfe\xff" + big, little, "---\n" + plain + "...\n---\n", "# caf\xe9\n" + plain,
+       {"\xef\xbb\xbf" + plain, absl::StrReplaceAll(plain, {{"\n", "\r"}}),
+        "---\n" + plain + "...\n---\n", "# caf\xe9\n" + plain,
         absl::StrReplaceAll(plain, {{"image: ", "image:\t"}})}) {
     EXPECT_EQ(Accepted(text).jobs, expected) << Quoted(text);
   }

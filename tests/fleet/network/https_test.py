@@ -204,7 +204,7 @@ class ProxyTest(HttpsCase):
         certificate = pathlib.Path(files["good"][0])
         trusted = self.lab.directory / "trusted.pem"
         trusted.write_text(certificate.read_text())
-        certificate.write_text(certificate.read_text().replace("\n", "\r\n"), encoding="utf-16")
+        certificate.write_text(certificate.read_text().replace("\n", "\r\n"), "utf-8-sig")
         files["stale"] = [str(self.lab.directory / "stale.pem")]
         pathlib.Path(files["stale"][0]).write_text(trusted.read_text() + fleet_lab.run(
             ["faketime", "2 days ago", "openssl", "x509", "-in", files["other"][0],

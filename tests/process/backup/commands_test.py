@@ -180,7 +180,7 @@ class EnableTest(ArchiveCase):
         self.assert_restore_fails("the archive is encrypted")
         (self.root / "other").write_text("x" * 32)
         self.assert_restore_fails("another key", f"--key-file={self.root}/other")
-        (self.root / "copy").write_bytes(key.read_text().replace("\n", "\r\n").encode("utf-16"))
+        (self.root / "copy").write_text(key.read_text().replace("\n", "\r\n"), "utf-8-sig")
         member.stop()
         restored = self.restore(f"--key-file={self.root}/copy")
         self.assertEqual(contents(restored), {"plain-key": "plain-value-2"})

@@ -53,7 +53,7 @@ class TokenTest(SecureTest):
     def test_mistakes_use_up_neither_the_token_nor_data(self):
         self.init()
         token = self.invite()
-        token.write_bytes((token.read_text().strip() + " \r\n").encode("utf-16"))
+        token.write_bytes((token.read_text().strip() + " \r\n").encode("utf-8-sig"))
         (plain,) = self.bootstrap(1)
         plain.fill("old", 1)
         plain.stop()

@@ -268,7 +268,9 @@ TEST_F(ConfigFileTest, ProtectionBesideTheFileIsNotIgnored) {
 
 TEST_F(ConfigFileTest, AnEmptyFileIsAllDefaults) {
   EXPECT_EQ(OptionsOf(File("# nothing\n")).name, "default");
-  EXPECT_THAT(WarningsOf(File("")), IsEmpty());
+  for (const char* text : {"", "# nothing\n", "{}", "name:\n"}) {
+    EXPECT_THAT(WarningsOf(File(text)), ElementsAre(HasSubstr("has no settings"))) << text;
+  }
 }
 
 }  // namespace

@@ -1,5 +1,5 @@
 stele_test(stele_history_unit_test WHOLE
-  SOURCES diff_text_test.cc key_file_test.cc key_source_test.cc open_prefix_test.cc point_test.cc
+  SOURCES diff_text_test.cc key_file_test.cc key_source_test.cc list_changes_test.cc point_test.cc
           section_files_test.cc
   LIBS stele_history_commands)
 stele_python_test(stele_history_commands_test history_commands_test.py TIMEOUT 240)

@@ -156,8 +156,8 @@ class FileTest(CommandCase):
                            (b"/c/\xff", bytes(range(256)))):
             self.put(key, value)
         expected = self.values("/c/")
-        for form in ("simple", "json"):
-            file = self.directory / form
+        for form, name in ("simple", "c.yaml"), ("json", "c.json"), ("json", "plain"):
+            file = self.directory / name
             file.write_text(self.stele("export", "--prefix", "/c/", "-w", form))
             self.assertEqual(self.stele("apply", "-f", file), "Nothing to change.\n")
             self.stele("del", "--prefix", "/c/")
@@ -170,7 +170,10 @@ class FileTest(CommandCase):
         self.put("/c/old", "v")
         self.assertIn("have a lease: 1", self.stele("export", "--prefix", "/c/"))
         file = self.directory / "from windows.yaml"
-        file.write_bytes("prefix: /c/\r\nkeys:\r\n  zip: 010\r\n".encode("utf-16"))
+        text = "prefix: /c/\r\nkeys:\r\n  zip: 010\r\n"
+        file.write_bytes(text.encode("utf-16"))
+        self.assertIn("save it as UTF-8", self.stele("apply", "-f", file, code=3))
+        file.write_bytes(text.encode("utf-8-sig"))
         self.assertIn("+010",
                       self.stele("apply", "-f", file, "--prune", "--dry-run", "--show-secrets"))
         self.assertEqual(self.revision(), 3)

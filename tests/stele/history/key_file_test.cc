@@ -9,8 +9,7 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/str_join.h"
-#include "absl/strings/strip.h"
+#include "src/stele/history/key_source.h"
 
 namespace stele::history {
 namespace {
@@ -18,20 +17,14 @@ namespace {
 using ::testing::HasSubstr;
 using Values = std::map<std::string, std::string>;
 
-Values ValuesOf(const std::string& text) {
-  const absl::StatusOr<KeyFile> file = ParseKeyFile(text, "f");
+Values ValuesOf(const std::string& text, const std::string& path = "f.yaml") {
+  const absl::StatusOr<KeyFile> file = ParseKeys(text, {path});
   EXPECT_TRUE(file.ok()) << file.status() << "\n" << text;
   return file.ok() ? file->values : Values();
 }
 
-std::string ErrorOf(const std::string& text) {
-  return std::string(ParseKeyFile(text, "f").status().message());
-}
-
-std::string WarningsOf(const std::string& text) {
-  std::vector<std::string> warnings;
-  EXPECT_TRUE(ParseKeyFile(text, "f", &warnings).ok()) << text;
-  return absl::StrJoin(warnings, "\n");
+std::string ErrorOf(const std::string& text, const std::string& path = "f.yaml") {
+  return std::string(ParseKeys(text, {path}).status().message());
 }
 
 std::string WithValue(const std::string& typed) {
@@ -39,22 +32,31 @@ std::string WithValue(const std::string& typed) {
 }
 
 TEST(KeyFileTest, AValueThatYamlWouldDropIsRefused) {
-  for (const char* typed : {"#ff0000", "&x", "!", "! x", "!!important", "!x", "*x"}) {
-    EXPECT_THAT(ErrorOf(WithValue(typed)), HasSubstr("f:3: ")) << typed;
+  for (const char* typed : {"#ff0000", "&x", "!", "! x", "!!important", "!x", "*x", "bug #12", ">5",
+                            "|", "one\n    - two"}) {
+    EXPECT_THAT(ErrorOf(WithValue(typed)), HasSubstr("f.yaml:3: ")) << typed;
   }
   EXPECT_THAT(ErrorOf("prefix: /\nkeys:\n  \"a:\": #fff\n"), HasSubstr("starts a comment"));
-  EXPECT_THAT(ErrorOf("prefix: /\nkeys: {a: 1,000}\n"), HasSubstr("\"000\" has no value"));
+  EXPECT_THAT(ErrorOf("prefix: /\nkeys: {a: 1,000}\n"), HasSubstr("a name has no value"));
   EXPECT_THAT(ErrorOf("prefix: /\nkeys: {a:1}\n"), HasSubstr("space behind the colon"));
 }
 
-TEST(KeyFileTest, AValueThatMayBeMeantOtherwiseGivesAWarning) {
-  for (const char* typed :
-       {"bug #12", "null #12", "# later", "&x y", ">5", "|", "one\n    b two"}) {
-    EXPECT_THAT(WarningsOf(WithValue(typed)), HasSubstr("f:3: ")) << typed;
-  }
-  for (const char* typed : {"", "a # why", "a#b", "'#fff' #why", "a&b!", "!!str 1", "|\n    #a",
-                            "&x a\n  y: *x", "\n  # about z", "\n    below"}) {
-    EXPECT_EQ(WarningsOf(WithValue(typed)), "") << typed;
+TEST(KeyFileTest, WhatYamlPlainlyMeansIsRead) {
+  for (const auto& [typed, meant] : Values{{"", ""},
+                                           {"null", ""},
+                                           {"~ # why", ""},
+                                           {"# later", ""},
+                                           {"a # why", "a"},
+                                           {"a#b", "a#b"},
+                                           {"'#fff' #why", "#fff"},
+                                           {"a&b!", "a&b!"},
+                                           {"!!str 1", "1"},
+                                           {"|\n    #a", "#a\n"},
+                                           {"&x y", "y"},
+                                           {"\n  # about z", ""},
+                                           {"\n    below", "below"},
+                                           {"long\n    text", "long text"}}) {
+    EXPECT_EQ(ValuesOf(WithValue(typed)), (Values{{"/k", meant}, {"/z", "1"}})) << typed;
   }
 }
 
@@ -65,31 +67,42 @@ TEST(KeyFileTest, NoShortValueChangesWithoutAMessage) {
     for (const char next : alphabet) values.push_back(values[i] + next);
   }
   for (const std::string& typed : values) {
-    std::vector<std::string> warnings;
-    const absl::StatusOr<KeyFile> file = ParseKeyFile(WithValue(typed), "f", &warnings);
-    if (!file.ok() || !warnings.empty()) continue;
-    const std::string meant(absl::StripAsciiWhitespace(absl::StripSuffix(typed, " #")));
+    const absl::StatusOr<KeyFile> file = ParseKeys(WithValue(typed), {"f.yaml"});
+    if (!file.ok()) continue;
+    // Apart from a null and from a comment that is set off by a space, all is kept.
+    const std::string spaced = " " + typed + " ";
+    std::string meant(absl::StripAsciiWhitespace(spaced.substr(0, spaced.find(" # "))));
+    if (meant == "~") meant = "";
     EXPECT_EQ(file->values, (Values{{"/k", meant}, {"/z", "1"}})) << typed;
   }
 }
 
 TEST(KeyFileTest, ReadsWhatYamlLibrariesWrite) {
   EXPECT_EQ(ValuesOf("prefix: /\nkeys:\n  a: !!binary |\n    AP9o\n    aQ==\n  b: \"1\\_\\N\"\n"
-                     "  c: &n null\n  d: *n\n"),
+                     "  c: &n x\n  d: *n\n"),
             (Values{{"/a", std::string("\0\xffhi", 4)},
                     {"/b", "1\xc2\xa0\xc2\x85"},
-                    {"/c", "null"},
-                    {"/d", "null"}}));
+                    {"/c", "x"},
+                    {"/d", "x"}}));
 }
 
 TEST(KeyFileTest, BrokenJsonIsNotReadAsYaml) {
   for (const char* keys : {"\"a\":1\n\"b\":2", "\n\"a\":true \"b\":2", "\"a\":\"x\"\n\"b\":\"y\"",
                            "\n\"a\":1,000", "\n\"a\" 1"}) {
-    EXPECT_THAT(ErrorOf(std::string(R"({"prefix":"/","keys":{)") + keys + "}}"),
-                HasSubstr("f:2: invalid JSON"))
-        << keys;
+    const std::string text = std::string(R"({"prefix":"/","keys":{)") + keys + "}}";
+    EXPECT_THAT(ErrorOf(text, "f.json"), HasSubstr("f.json:2: invalid JSON")) << keys;
+    EXPECT_THAT(ErrorOf(text, "-"), HasSubstr("standard input:")) << keys;
   }
-  EXPECT_EQ(ValuesOf(R"({"prefix": /, "keys": {"a": 1,},})"), (Values{{"/a", "1"}}));
+  const std::string yaml = R"({"prefix": /, "keys": {"a": 1,},})";
+  EXPECT_THAT(ErrorOf(yaml, "f.json"), HasSubstr("invalid JSON"));
+  EXPECT_EQ(ValuesOf(yaml), (Values{{"/a", "1"}}));
+}
+
+TEST(KeyFileTest, ANameThatRepeatsThePrefixIsRefusedUnlessExportWroteIt) {
+  EXPECT_THAT(ErrorOf("prefix: /c/\nkeys:\n  /c/a: 1\n"), HasSubstr("remove the prefix"));
+  const KeyFile file = {"/c/", {{"/c//c/a", "1"}}};
+  EXPECT_EQ(ValuesOf(KeyFileYaml(file)), file.values);
+  EXPECT_EQ(ValuesOf(KeyFileJson(file), "f.json"), file.values);
 }
 
 TEST(KeyFileTest, TextIsExportedAsText) {
@@ -107,19 +120,21 @@ TEST(KeyFileTest, ReadsLargeExports) {
 }
 
 TEST(KeyFileTest, ValuesStayAsTyped) {
-  EXPECT_EQ(ValuesOf("prefix: /\nkeys:\n  a: no\n  b: 010\n  c: 1e3\n  d: null\n  e: ~ # x\n  f:\n"
-                     "  null: ${HOME}\n  010: 1.50\n"),
-            (Values{{"/a", "no"},
-                    {"/b", "010"},
-                    {"/c", "1e3"},
-                    {"/d", "null"},
-                    {"/e", "~"},
-                    {"/f", ""},
-                    {"/null", "${HOME}"},
-                    {"/010", "1.50"}}));
+  EXPECT_EQ(
+      ValuesOf("prefix: /\nkeys:\n  a: no\n  b: 010\n  c: 1e3\n  d: 'null'\n  e: '~' # x\n  f:\n"
+               "  'null': ${HOME}\n  010: 1.50\n"),
+      (Values{{"/a", "no"},
+              {"/b", "010"},
+              {"/c", "1e3"},
+              {"/d", "null"},
+              {"/e", "~"},
+              {"/f", ""},
+              {"/null", "${HOME}"},
+              {"/010", "1.50"}}));
   EXPECT_EQ(
       ValuesOf("{\n\t\"prefix\": \"\", \"keys\": {\"a\": 1e3, \"b\": 1.50, \"c\": false, \"d\": -0,"
-               "\"e\": \"\\ud83d\\ude00\", \"f\": 99999999999999999999}}"),
+               "\"e\": \"\\ud83d\\ude00\", \"f\": 99999999999999999999}}",
+               "f.json"),
       (Values{{"a", "1e3"},
               {"b", "1.50"},
               {"c", "false"},
@@ -159,10 +174,12 @@ TEST(KeyFileTest, AnyBytesRoundTrip) {
     KeyFile file{.prefix = text(), .values = {}};
     for (auto count = random() % 5; count > 0; --count) file.values[file.prefix + text()] = text();
     file.values.erase("");
-    for (const std::string& written : {KeyFileYaml(file), KeyFileJson(file)}) {
-      std::vector<std::string> warnings;
-      const absl::StatusOr<KeyFile> read = ParseKeyFile(written, "f", &warnings);
-      ASSERT_THAT(warnings, ::testing::IsEmpty()) << written;
+    // JSON on the standard input is read as YAML, which refuses only a very long name.
+    for (const auto& [path, written] : Values{{"f.yaml", KeyFileYaml(file)},
+                                              {"f.json", KeyFileJson(file)},
+                                              {"-", KeyFileJson(file)}}) {
+      const absl::StatusOr<KeyFile> read = ParseKeys(written, {path});
+      if (!read.ok() && path == "-" && written.contains(rare.back())) continue;
       ASSERT_TRUE(read.ok()) << read.status() << "\n" << written;
       ASSERT_TRUE(*read == file) << written;
     }
@@ -178,10 +195,11 @@ TEST(KeyFileTest, AFileThatWasCutShortIsNotAnEmptyList) {
 }
 
 TEST(KeyFileTest, ErrorsNameTheLineAndTheCause) {
-  EXPECT_THAT(ErrorOf("prefix: /\nkeys:\n  db:\n    host: x\n"), HasSubstr("f:3"));
+  EXPECT_THAT(ErrorOf("prefix: /\nkeys:\n  db:\n    host: x\n"), HasSubstr("f.yaml:3"));
   EXPECT_THAT(ErrorOf("prefix: /\nkeys:\n  a: 1\nb: 2\n"), HasSubstr("indented under"));
   EXPECT_THAT(ErrorOf("prefix: /\nkeys:\n  a: 1\n  a: 2\n"), HasSubstr("already in line 3"));
-  EXPECT_THAT(ErrorOf(R"({"prefix": "/", "keys": {"a": 1, "a": 2}})"), HasSubstr("twice"));
+  EXPECT_THAT(ErrorOf(R"({"prefix": "/", "keys": {"a": 1, "a": 2}})", "f.json"),
+              HasSubstr("twice"));
   EXPECT_THAT(ErrorOf("prefix: /\nkeys:\n  a: {base64: '*'}\n"), HasSubstr("not base64"));
   EXPECT_THAT(ErrorOf("prefix: /\nkeys:\n  a: caf\xe9\n"), HasSubstr("UTF-8"));
   EXPECT_THAT(ErrorOf("prefix:\xc2\xa0/\nkeys:\n  a: 1\n"), HasSubstr("no-break space"));

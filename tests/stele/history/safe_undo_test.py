@@ -96,33 +96,33 @@ class PruneTest(UndoCase):
         self.assertEqual(self.ask(apply, "y")[0], 0)
         self.assertEqual(self.values("/c/"), {})
 
-    def test_a_script_needs_yes_only_for_neighbours(self):
-        apply = ["apply", "--prune", "-f", self.file("prefix: /svc/web\nkeys:\n  /port: 80\n")]
+    def test_a_prefix_that_matches_a_neighbour_is_refused(self):
         self.put("/svc/web/old", "v")
-        self.assertIn("does not end in a separator", self.stele(*apply))
-        self.put("/svc/webhooks/url", "v")
-        for flags in ([], ["--dry-run"]):
-            self.assertRegex(self.stele(*apply, *flags, code=1), '"/svc/webhooks/url".*--yes')
-        self.assertEqual(set(self.values("/svc/")), {b"/svc/web/port", b"/svc/webhooks/url"})
-        self.assertIn("does not end in a separator",
-                      self.stele("revert", "--prefix", "/svc/web", "--to=1", "--dry-run"))
-        self.stele(*apply, "--yes")
-        self.assertEqual(self.values("/svc/"), {b"/svc/web/port": b"80"})
+        newest = self.put("/svc/webhooks/url", "v")
+        for words in (["apply", "--prune", "-f", self.file("prefix: /svc/web\nkeys: {/port: 80}")],
+                      ["apply", "-f", self.file("port: 80", "web.yaml"), "--prefix=/svc/web"],
+                      ["revert", "--prefix", "/svc/web", "--to=1"],
+                      ["undo", newest, "--prefix", "/svc/web"]):
+            self.assertIn('write "/svc/web/"', self.stele(*words, "--yes", code=128))
+        self.assertIn('write "/svc/web/"', self.stele("export", "--prefix=/svc/web", code=128))
+        self.assertEqual(self.revision(), newest)
+        self.stele("revert", "--prefix", "/svc/web/", "--to=1", "--yes")
+        self.assertEqual(set(self.values("/svc/")), {b"/svc/webhooks/url"})
 
 
 class InputTest(UndoCase):
-    def test_a_second_file_is_refused_and_warnings_are_shown(self):
+    def test_a_second_file_and_a_doubtful_value_are_refused(self):
         file = self.file("prefix: /c/\nkeys:\n  k: bug #12\n")
         self.assertIn("one file", self.stele("apply", "-f", file, "-f", file, code=128))
+        self.assertIn("yaml:3: # starts a comment", self.stele("apply", "-f", file, code=3))
         self.assertEqual(self.values("/c/"), {})
-        self.assertRegex(self.stele("apply", "-f", file), r"Warning: .*yaml:3: # starts a comment")
 
-    def test_edit_neither_loses_nor_silently_alters_what_was_saved(self):
+    def test_edit_keeps_the_ending_of_the_value_and_what_was_saved(self):
         self.environment["EDITOR"] = r"printf 'one\r\n' >"
         self.stele("edit", "/c/k")
         self.assertEqual(self.values("/c/"), {b"/c/k": b"one"})
         self.environment["EDITOR"] = r"printf 'one\ntwo\n' >"
-        self.assertIn("final line feed is left out", self.stele("edit", "/c/k"))
+        self.stele("edit", "/c/k")
         self.environment["EDITOR"] = 'save() { echo mine >"$1"; false; }; save'
         kept = self.stele("edit", "/c/k", code=1).split("your version is in ")[1].strip()
         self.assertEqual((self.directory / kept).read_text(), "mine\n")
@@ -135,7 +135,8 @@ class InputTest(UndoCase):
                      "{prefix: /, keys: {a: [%s1]}}" % items,
                      "prefix: /\nkeys:\n  a: [%s1]\n" % items,
                      "prefix: %s/\nkeys:\n%s" % ("p" * 1_000_000, keys)):
-            self.stele("apply", "-f", self.file(text), code=3)
+            name = "keys.json" if text.startswith('{"') else "keys.yaml"
+            self.stele("apply", "-f", self.file(text, name), code=3)
         if b"san.so" not in subprocess.check_output(["ldd", SERVER]):  # they multiply the memory
             self.assertLess(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss, 700 << 10)
 
@@ -200,7 +201,7 @@ class DisplayTest(UndoCase):
         self.assertIn(f"@{seconds}", self.stele("history", "k", "--since", seconds, code=1))
         self.assertIn("created", self.stele("history", "k", "--since", f"@{seconds}"))
         self.assertIn("No changes", self.stele("history", "k", "--since", newest))
-        self.assertIn("in the future", self.stele("history", "k", "--since=2100-01-01"))
+        self.assertIn("in the future", self.stele("history", "k", "--since=2100-01-01", code=1))
 
     def test_characters_that_reorder_or_hide_text_are_escaped(self):
         hidden = "\u202e\u2066\u200f\u200b\u2028\ufeff"

@@ -5,7 +5,6 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "src/stele/history/key_source.h"
 
 namespace stele::history {
@@ -16,116 +15,100 @@ using testing::HasSubstr;
 using testing::Not;
 using testing::StartsWith;
 
-// "name=value|" for each key and then "!LINE" for each warning, or the error.
-std::string KeysAndLines(const std::string& text, const std::string& file, SourceFormat format) {
-  const absl::StatusOr<KeySource> source = ParseKeySource(text, file, "", format);
-  if (!source.ok()) return std::string(source.status().message());
+// "name=value|" for each key, or the error.
+std::string Listed(const std::string& format, const std::string& text) {
+  const absl::StatusOr<KeyFile> keys = ParseKeys(text, {"f", "", format});
+  if (!keys.ok()) return std::string(keys.status().message());
   std::string listed;
-  for (const auto& [key, value] : source->keys.values) {
-    absl::StrAppend(&listed, key, "=", value, "|");
-  }
-  for (const std::string& warning : source->warnings) {
-    const std::string rest = warning.substr(file.size() + 1);
-    absl::StrAppend(&listed, "!", rest.substr(0, rest.find(':')));
-  }
+  for (const auto& [key, value] : keys->values) absl::StrAppend(&listed, key, "=", value, "|");
   return listed;
 }
 
-std::string Ini(const std::string& text, const std::string& file = "f") {
-  return KeysAndLines(text, file, SourceFormat::kIni);
-}
+std::string Toml(const std::string& text) { return Listed("toml", text); }
 
-std::string Toml(const std::string& text) { return KeysAndLines(text, "f", SourceFormat::kToml); }
+struct IniCase {
+  const char* format;
+  const char* text;
+  const char* result;
+};
 
-TEST(IniTest, AColonBelongsToTheNameWhereTheProgramSaysSo) {
-  EXPECT_EQ(Ini("[s]\nfruit:time machine = yes", "/etc/smb.conf"), "s/fruit:time machine=yes|");
-  EXPECT_EQ(Ini("[global]\nidmap config * : range = 1-9"), "global/idmap config * : range=1-9|");
-  EXPECT_EQ(Ini("Log:Level=Info", "appsettings.ini"), "Log:Level=Info|");
-  EXPECT_EQ(Ini("//example.org/:_token=t", ".npmrc"), "//example.org/:_token=t|");
-}
-
-TEST(IniTest, ADoubtfulColonIsNamed) {
-  EXPECT_EQ(Ini("a:b=1\nc:d = 2"), "a=b=1|c:d=2|!1!2");
-  EXPECT_THAT(Ini("a:b=1\na:c=2"), AllOf(StartsWith("f:2: "), HasSubstr("`a:b = value`")));
-  EXPECT_EQ(Ini("a:b = 1\nurl: pg://u:p@h/?c=d"), "a:b=1|url=pg://u:p@h/?c=d|!1!2");
-  EXPECT_EQ(Ini("x = 1\ndsn:host=db"), "dsn=host=db|x=1|!2");
-  EXPECT_EQ(Ini("x: 1\na:b = 2"), "a=b = 2|x=1|!2");
-  EXPECT_EQ(Ini("x: 1\nurl: http://h/?a=b\nt = 1:2"), "t=1:2|url=http://h/?a=b|x=1|");
-}
-
-TEST(IniTest, AnOptionNeedsNoValue) {
-  EXPECT_EQ(Ini("[mysqld]\nport=1\n  skip-a\nskip-b # see: x=y\nmode=\nskip-c"),
-            "mysqld/mode=|mysqld/port=1|mysqld/skip-a=|mysqld/skip-b=|mysqld/skip-c=|!3");
-  EXPECT_EQ(Ini("[core]\n\tbare\n\tpager =", ".git/config"), "core/bare=true|core/pager=|");
-  EXPECT_THAT(Ini("[s]\nColor"), AllOf(StartsWith("f:2: "), HasSubstr("`name =`")));
-  EXPECT_THAT(Ini("[mysqld]\npassword hunter2"),
-              AllOf(StartsWith("f:2: "), Not(HasSubstr("hunt"))));
-}
-
-// Names are printed and stored without masking.
-TEST(IniTest, NoGuessMakesANameOfASecret) {
-  EXPECT_EQ(Ini("level:default = info\ntoken:secret="), "level:default=info|token=secret=|!1!2");
-  EXPECT_EQ(Ini("password:secret==", "my.cnf"), "password=secret==|!1!1");
-  for (const char* text : {"token:secret1=\ntoken:secret2=", "password =\nsecret"}) {
-    EXPECT_THAT(Ini(text), AllOf(StartsWith("f:2: "), Not(HasSubstr("secret"))));
+TEST(IniTest, EveryDialectReadsPlainIniAlike) {
+  for (const char* format :
+       {"ini", "mysql", "php", "samba", "systemd", "git", "python", "dotnet"}) {
+    EXPECT_EQ(Listed(format,
+                     "top=1\n; c\n[db] ; c\n\tHost = a b\n\t# c\n\turl=x://y:1/?a=%m\n[m]\ne "
+                     "=\n[db]\nzip=010"),
+              "db/Host=a b|db/url=x://y:1/?a=%m|db/zip=010|m/e=|top=1|")
+        << format;
   }
-  EXPECT_THAT(Ini("password =\nsecret", "my.cnf"),
-              AllOf(StartsWith("my.cnf:2: "), Not(HasSubstr("secret"))));
 }
 
-TEST(IniTest, ARepeatedNameGivesAList) {
-  const std::string text = "[s]\ne=a\ne=\ny=2\ne=c\n[t]\ne=z\n[s]\nx=1";
-  EXPECT_EQ(Ini(text), "s/e/0=a|s/e/1=|s/e/2=c|s/x=1|s/y=2|t/e=z|!3");
-  const absl::StatusOr<KeySource> source = ParseKeySource(text, "f", "/", SourceFormat::kIni);
-  ASSERT_TRUE(source.ok());
-  EXPECT_TRUE(source->lists.contains("/s/e/"));
-  EXPECT_EQ(Ini("max_size=1\nMax-Size=2"), "Max-Size=2|max_size=1|!2");
+TEST(IniTest, PlainIniRefusesALineOnWhichDialectsDiffer) {
+  for (const char* line : {"b = secret ; c", "b = secret#c", "b = \"secret\"", "b = 'secret'",
+                           "b = secret\\", "b = secret  c", "secret", "b: secret",
+                           "b:secret=", "  b = secret", "a = secret", "!include secret"}) {
+    EXPECT_THAT(
+        Listed("ini", absl::StrCat("[s]\na = 1\n", line)),
+        AllOf(StartsWith("f:3: "), HasSubstr("--format mysql, php"), Not(HasSubstr("secret"))));
+  }
+}
+
+TEST(IniTest, ADialectGivesWhatItsProgramReads) {
+  for (const IniCase& each : std::initializer_list<IniCase>{
+           {"mysql", "[s]\nport=1\n  skip-a\nskip-b # see: x=y", "s/port=1|s/skip-a=|s/skip-b=|"},
+           {"mysql", "a=x#y\nb=\"x#y\" # z\nc=x;y\nd=x\\ty\\q\\s", "a=x|b=x#y|c=x;y|d=x\ty\\q |"},
+           {"mysql", "bind-address=a\nbind-address=b", "bind-address=b|"},
+           {"mysql", "binlog_do_db=a\nbinlog_do_db=b", "binlog_do_db/0=a|binlog_do_db/1=b|"},
+           {"mysql", "[s]\n!includedir /a\n!includedir /b", "!includedir/0=/a|!includedir/1=/b|"},
+           {"php", "a = 256M ; why\nb = \"x;\\\"y\"\nc = 'x\\y'\nd = x#y",
+            "a=256M|b=x;\"y|c=x\\y|d=x#y|"},
+           {"php", "a = E_ALL & ~E_NOTICE\nb = 1\nb = On", "a=E_ALL & ~E_NOTICE|b=On|"},
+           {"php", "extension=a\nextension=b\nl[]=1\nl[]=2",
+            "extension/0=a|extension/1=b|l[]/0=1|l[]/1=2|"},
+           {"samba", "fruit:time machine = yes ; no\nchat = a\\sb",
+            "chat=a\\sb|fruit:time machine=yes ; no|"},
+           {"samba", "users = a \\\n    b\\\nc\nx = 1\n  x = 2", "users=a bc|x=2|"},
+           {"systemd", "ExecStart=a\\\n# c\n--b=\"1\"\\\n[c]\nUser=u\\\\\nx=#",
+            "ExecStart=a --b=\"1\" [c]|User=u\\\\|x=#|"},
+           {"systemd", "After=a\nAfter=b\nExecStart=c\nExecStart=\nExecStart=d",
+            "After/0=a|After/1=b|ExecStart/0=|ExecStart/1=d|"},
+           {"git", "[core]\n\tbare\n\tpager = \"a ;\" b\\t ; c\\\n\tx =",
+            "core/bare=true|core/pager=a ; b\t|core/x=|"},
+           {"git", "l = \"log \\\n #1\" # c", "l=log  #1|"},
+           {"git", "[remote \"o\"]\nfetch = a\nfetch = b",
+            "remote \"o\"/fetch/0=a|remote \"o\"/fetch/1=b|"},
+           {"python", "l =\n  a\n\n  # c\n  b = 1\n\nurl: x://y?a=b ; c",
+            "l=\na\n\nb = 1|url=x://y?a=b ; c|"},
+           {"dotnet", "/ c\nLog:Level=\"Info\"\ndb=a;b", "Log:Level=Info|db=a;b|"}}) {
+    EXPECT_EQ(Listed(each.format, each.text), each.result) << each.format;
+  }
+}
+
+TEST(IniTest, ADialectRefusesWhatItCannotReadAndQuotesNothing) {
+  for (const IniCase& each : std::initializer_list<IniCase>{
+           {"mysql", "a=1\npassword secret", "not `name = value`"},
+           {"mysql", "a=1\npassword:secret==", "has a colon"},
+           {"mysql", "max_size=1\nmax-size=secret", "another spelling"},
+           {"php", "a=1\nb=\"secret", "a quote"},
+           {"php", "a=1\nb=\"secret\" \"c\"", "a quote"},
+           {"git", "a=1\nb=\"secret", "a quote"},
+           {"samba", "a=1\nb=secret\\ \nc", "its very end"},
+           {"systemd", "Restart=no\nRestart=secret", "repeats that in line 1"},
+           {"python", "a=1\na=secret", "repeats that in line 1"},
+           {"python", "a=1\nsecret", "not `name = value`"},
+           {"ini", "a=1\n[secret", "`[section]`"},
+           {"ini", "a=1\n[s] b = secret", "`[section]`"},
+           {"ini", "a=1\n= secret", "no name"},
+           {"ini", "a=1\nb\u00a0= secret", "no-break space"}}) {
+    EXPECT_THAT(Listed(each.format, each.text),
+                AllOf(StartsWith("f:2: "), HasSubstr(each.result), Not(HasSubstr("secret"))));
+  }
 }
 
 // Their lists would not line up if one section lacks a name.
 TEST(IniTest, SectionsOfOneNameAreNotMergedIntoLists) {
-  EXPECT_THAT(Ini("[Route]\nGateway=a\n[Route]\nDestination=d\nGateway=b"),
+  EXPECT_THAT(Listed("systemd", "[Address]\nAddress=a\n[Address]\nLabel=d\nAddress=b"),
               AllOf(StartsWith("f:5: "), HasSubstr("section")));
-}
-
-TEST(IniTest, ABackslashJoinsLinesAsInTheProgram) {
-  EXPECT_EQ(Ini("[Service]\nExecStart=a\\\n# c\n--b=1\\\n[c]\nUser=u\\"),
-            "Service/ExecStart=a --b=1 [c]|Service/User=u|");
-  EXPECT_EQ(Ini("[s]\nusers = a \\\n    b\\\nc", "smb.conf"), "s/users=a bc|");
-  EXPECT_EQ(Ini("[alias]\nl = log \\\n -p", ".gitconfig"), "alias/l=log  -p|");
-  EXPECT_EQ(Ini("[S]\na=1\\\\\nb=2\\ \nc=3", "a.service"), "S/a=1\\\\|S/b=2\\|S/c=3|!2!3");
-}
-
-TEST(IniTest, ALineThatAnotherProgramWouldJoinOrSeparateIsNamed) {
-  EXPECT_EQ(Ini("dir=C:\\\nb=2"), "b=2|dir=C:\\|!1");
-  EXPECT_EQ(Ini("port=1\n\n  skip-a"), "port=1\n\nskip-a|!3");
-  EXPECT_EQ(Ini("deps =\n  one\n  two"), "deps=\none\ntwo|");
-}
-
-TEST(IniTest, AFileForConfigparserKeepsItsKeysUnderAnyName) {
-  EXPECT_EQ(Ini("[PHP]\npath: /bin"), "PHP/path=/bin|!2");
-  EXPECT_EQ(Ini("[s]\nl =\n  a\n  b", "app.path"), "s/l=\na\nb|!3");
-  EXPECT_EQ(Ini("[mysqld]\nl =\n  a\n  b"), "mysqld/l=\na\nb|!3");
-  EXPECT_EQ(Ini("env =\n  A=1", "my.ini"), "env=\nA=1|!2!2");
-  EXPECT_EQ(Ini("env = A=1\n  B=2", "my.ini"), "B=2|env=A=1|!2");
-  EXPECT_EQ(Ini("[PHP]\nl =\n  [1,\n  2]"), "PHP/l=\n[1,\n2]|!3");
-}
-
-TEST(IniTest, WhatTheProgramWouldInterpretIsNamed) {
-  EXPECT_EQ(Ini("[mysqld]\na=x#y\nb=x\\ty\nc=x;y"),
-            "mysqld/a=x#y|mysqld/b=x\\ty|mysqld/c=x;y|!2!3");
-  EXPECT_EQ(Ini("a=x;y\nb=${HOME}\nc=x#y", "php.ini"), "a=x;y|b=${HOME}|c=x#y|!1!2");
-  EXPECT_EQ(Ini("[s]\na=1\n!includedir /etc/d", "my.cnf"), "s/a=1|!3");
-  EXPECT_EQ(Ini("[include]\npath = other", ".gitconfig"), "include/path=other|!2");
-}
-
-TEST(IniTest, WarningsQuoteNothing) {
-  const absl::StatusOr<KeySource> source =
-      ParseKeySource("a:secret = 1\n b=secret\nc='secret' ;\\\nc=secret\nsecret=\nSecret=1", "f",
-                     "/", SourceFormat::kIni);
-  ASSERT_TRUE(source.ok());
-  EXPECT_EQ(source->warnings.size(), 7U);
-  EXPECT_THAT(absl::StrJoin(source->warnings, "\n"), Not(HasSubstr("ecret")));
 }
 
 TEST(TomlTest, ALineEndingBackslashTrimsOnlyPlainSpace) {
@@ -143,19 +126,18 @@ TEST(TomlTest, OtherBackslashesAreLeftAlone) {
 }
 
 TEST(TomlTest, ACharacterBeyondAsciiOutsideStringsIsNamed) {
-  EXPECT_EQ(Toml("a = ''\nb\u00a0=\u30001"), "a=|b=1|!2");
+  EXPECT_THAT(Toml("a = ''\nb\u00a0=\u30001"),
+              AllOf(StartsWith("f:2: "), HasSubstr("plain spaces")));
   EXPECT_THAT(Toml("a = '''\n'''\nb = 1\u00e9"), StartsWith("f:3: invalid TOML"));
 }
 
 TEST(TomlTest, AssignmentsDoNotPassAsYaml) {
-  const auto detected = [](const std::string& text) {
-    return KeysAndLines(text, "f", SourceFormat::kDetect);
-  };
-  EXPECT_THAT(detected("# c\nnote = \"secret: x\""),
-              AllOf(StartsWith("f:2: "), HasSubstr("--format toml"), Not(HasSubstr("secret"))));
-  EXPECT_EQ(detected("a: 1\nNOTE=one: two"), "NOTE=one=two|a=1|!2");
-  EXPECT_EQ(detected("'a=b': 1\nc:\n  d=e: f=g"), "a=b=1|c/d=e=f=g|");
-  EXPECT_EQ(KeysAndLines("a=b: 1", "f", SourceFormat::kNested), "a=b=1|");
+  for (const char* text :
+       {"# c\nnote = \"secret: x\"", "a: 1\nNOTE=secret: two", "env:\n- A=secret: b"}) {
+    EXPECT_THAT(Listed("yaml", text),
+                AllOf(StartsWith("f:2: "), HasSubstr("--format toml"), Not(HasSubstr("secret"))));
+  }
+  EXPECT_EQ(Listed("yaml", "'a=b': 1\nc: f=g"), "a=b=1|c=f=g|");
 }
 
 }  // namespace

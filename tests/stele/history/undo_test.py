@@ -140,11 +140,13 @@ class EtcdTest(BulkCase):
     binary = shutil.which("etcd")
     bulk_write = "kv/txn", 100
 
-    def test_undo_and_batches_work_and_the_message_is_missed(self):
+    def test_undo_and_batches_work_and_a_message_is_refused(self):
         self.fill("/c/", 300)
         self.stele("del", "--prefix", "/c/")
-        output = self.stele("undo", self.revision(), "-y", "--batch-size", 1000, "-m", "oops")
-        self.assertIn("the message was not stored", output)
+        undo = ["undo", self.revision(), "-y", "--batch-size", 1000]
+        self.assertIn("stores no message", self.stele(*undo, "-m", "oops", code=1))
+        self.assertEqual(self.values("/c/"), {})
+        self.stele(*undo)
         self.assertEqual(len(self.values("/c/")), 300)
 
 
@@ -158,7 +160,6 @@ class FormatTest(BulkCase):
         (tree / "logo").write_bytes(b"\x89\0")
         apply = ["apply", "-f", tree, "--prefix", "/c/"]
         output = self.stele(*apply, "--check", code=1)
-        self.assertIn("db/password: is stored with carriage returns", output)
         self.assertNotIn("hunter2", output)
         self.assertEqual(self.revision(), 1)
         self.stele(*apply)
@@ -186,52 +187,36 @@ class FormatTest(BulkCase):
     def apply_text(self, text, *flags, code=0):
         return self.stele("apply", "-f", self.file(text), "--prefix", "/c/", *flags, code=code)
 
-    def test_a_list_is_one_value(self):
-        kept = {b"/c/other": b"x", b"/c/l/note": b"x", b"/c/ids/7": b"x"}
-        for key, value in kept.items():
-            self.put(key, value)
-        for text, listed in (("l: [{n: b}]", {b"/c/l/0/n": b"b"}),
-                             ("l: [{n: a}]", {b"/c/l/0/n": b"a"}),
-                             ("l: [{n: c}, {n: b}]", {b"/c/l/0/n": b"c", b"/c/l/1/n": b"b"}),
-                             ("l: []\nother: x", {}),
-                             ("l:\nids:", {b"/c/l": b"", b"/c/ids": b""})):
-            self.apply_text("l: [{n: a, role: admin}, {n: b}]")
-            self.apply_text(text, "--check", code=1)
-            self.apply_text(text)
-            self.assertEqual(self.values("/c/"), kept | listed)
-            self.apply_text(text, "--check")
-
-    def test_an_empty_property_empties_its_list(self):
-        self.apply_text("l[0]=a\nl[1]=b", "--format=properties")
-        self.apply_text("l=", "--format=properties")
-        self.assertEqual(self.values("/c/"), {b"/c/l": b""})
+    def test_only_prune_replaces_a_list(self):
+        for text, flags, listed in (
+                ("l: [{n: b}]", [], {b"/c/l/0/n": b"b"}),
+                ("l: [{n: a}]", [], {b"/c/l/0/n": b"a"}),
+                ("l: [{n: c}, {n: b}]", [], {b"/c/l/0/n": b"c", b"/c/l/1/n": b"b"}),
+                ("l: []", [], {b"/c/l": b""}),
+                ("l=", ["--format=properties"], {b"/c/l": b""}),
+                ("prefix: /old/\nkeys: {l/0/n: b}", ["--format=export"], {b"/c/l/0/n": b"b"})):
+            self.apply_text("l: [{n: a, role: admin}, {n: b}]", "--prune")
+            before = self.values("/c/")
+            self.apply_text(text, *flags, "--check", code=1)
+            self.assertRegex(self.apply_text(text, *flags, code=1), '"/c/l/.*add --prune')
+            self.assertEqual(self.values("/c/"), before)
+            self.apply_text(text, *flags, "--prune")
+            self.assertEqual(self.values("/c/"), listed)
+            self.apply_text(text, *flags, "--check")
 
     def test_an_ini_name_does_not_change_its_keys_unnoticed(self):
-        one, two = {b"/c/e": b"a"}, {b"/c/e/0": b"a", b"/c/e/1": b"b"}
-        self.apply_text("e=a", "--format=ini")
-        for text, before, after in (("e=a\ne=b", one, two), ("e=a", two, one)):
-            self.assertIn("then add --prune", self.apply_text(text, "--format=ini", code=1))
+        one, two = {b"/c/After": b"a"}, {b"/c/After/0": b"a", b"/c/After/1": b"b"}
+        self.apply_text("After=a", "--format=systemd")
+        for text, before, after in (("After=a\nAfter=b", one, two), ("After=a", two, one)):
+            self.assertIn("add --prune", self.apply_text(text, "--format=systemd", code=1))
             self.assertEqual(self.values("/c/"), before)
-            self.assertIn("becomes", self.apply_text(text, "--format=ini", "--prune"))
+            self.apply_text(text, "--format=systemd", "--prune")
             self.assertEqual(self.values("/c/"), after)
-        self.put("/c/e/0", "of another writer")
-        self.assertNotIn("becomes", self.apply_text("e=b", "--format=ini"))
-        self.assertEqual(self.values("/c/"), {b"/c/e": b"b", b"/c/e/0": b"of another writer"})
-
-    def test_an_export_warns_of_numbered_keys_that_it_lacks(self):
-        self.apply_text("l: [{n: b}]")
-        exported = self.stele("export", "--prefix", "/c/")
-        self.assertNotIn("--prune", self.apply_text(exported))
-        self.apply_text("l: [{n: a, role: admin}, {n: b}]")
-        self.assertIn('"/c/l/0/role" is not in the file', self.apply_text(exported))
-        self.assertEqual(len(self.values("/c/")), 3)
-        self.apply_text(exported, "--prune")
-        self.assertEqual(self.values("/c/"), {b"/c/l/0/n": b"b"})
 
     def test_a_key_beside_an_unchanged_item_stays(self):
         self.apply_text("l: [{n: a}]")
         self.put("/c/l/0/password", "x")
-        self.assertIn('"/c/l/0/password" is not in the file', self.apply_text("l: [{n: a}, b]"))
+        self.assertNotIn("password", self.apply_text("l: [{n: a}, b]"))
         self.apply_text("l[2]=c", "--format=properties")
         self.assertEqual(len(self.values("/c/")), 4)
 
@@ -245,7 +230,7 @@ class FormatTest(BulkCase):
         self.assertIn("/state", self.stele("export", "--prefix=/stele/"))
         earlier = self.file("prefix: /\nkeys: {stele/mine: 2, stele/rollouts/r/state: old}")
         self.assertIn("were left out", self.stele("apply", "-f", earlier, "--prune", "-y"))
-        self.stele("apply", "-f", earlier, "--prefix=/c/")
+        self.stele("apply", "-f", earlier, "--prefix=/c/", "--format=export")
         self.assertEqual(self.values("/"), own | {b"/stele/mine": b"2", b"/c/stele/mine": b"2"})
         self.stele("revert", "--prefix=/", "--to", first, "-y")
         self.assertEqual(self.values("/"), own | {b"/stele/mine": b"1"})

@@ -47,7 +47,7 @@ LIMITED = {
              "head -1 events",
     "history": "stele history --prefix /shop/",
     "diff": "stele diff --prefix /shop/ --from 1",
-    "export": "stele export --prefix /shop/fixed | tr -d '\\n'",
+    "export": "stele export --prefix /shop/public/ | tr -d '\\n'",
     "apply --check": "echo 'fixed: 1' | stele apply -f - --prefix /shop/ --check",
     "exec": "stele exec --prefix /shop/ -- sh -c 'echo $FIXED'",
     "render": "stele render --prefix /shop/ --once template:rendered",

@@ -46,6 +46,16 @@ FAILURES = [
     f"EDITOR='echo {MARK} >' stele edit /shop/json --decode",
     "echo 'pool: 0' | stele apply -f - --prefix /shop/ --wait",
 ]
+# By file name. Each has a mistake next to a secret.
+MISTYPED = {
+    "a.yaml": ["a: @ #1", "a: *@", "a: !@ b", "a: &@", "a: #@", "a: {b: c,@}", "a: [@\n  b]",
+               "a: \"@", "a: @: b", "a=@: b", "a:\u00a0@", "a: !!binary @!", "@", "a: >@"],
+    "a.json": ['{"a": @}', '{"a": "@" "b": 1}', '{"a": "@\\q"}', '["@"]'],
+    "a.toml": ["a = @", 'a = "@', 'a = "b" @', "@"],
+    "a.ini": ["@", "a = @ ; b", "a:@=", "a =\n  @", "a = @\na = @"],
+    "a.env": ["@", 'A="@', "A='b'@", "A=${@}"],
+    "a.properties": ["@", "a=\\u@", "a=@ "],
+}
 
 
 def spellings(text):
@@ -108,6 +118,16 @@ class SecretsInLogsTest(TeamCase):
 
     def test_json(self):
         self.run_everything("json")
+
+    def test_errors_about_files(self):
+        self.stele("cert", "issue", "alice", "--role=root")
+        for name, texts in MISTYPED.items():
+            for text in texts:
+                (self.root / name).write_text(text.replace("@", MARK) + "\n")
+                with self.subTest(text):
+                    self.assert_clean(f"stele apply -f {name} --prefix /new/", "simple", fails=True)
+        (self.root / "keys.yaml").write_text(f"prefix: /new/\nkeys: {{a: {{base64: {MARK}!}}}}\n")
+        self.assert_clean("stele apply -f keys.yaml", "simple", fails=True)
 
 
 if __name__ == "__main__":

@@ -125,7 +125,8 @@ class ValuesTest(CommandCase):
     def test_apply_reads_spring_profiles(self):
         words = ["shop.yml", SPRING, "--prefix=/c/", "--prune"]
         group = {b"/c/spring.profiles.group.live": b"prod,eu"}
-        self.assertIn("profile default; --profile chooses", self.apply(*words))
+        self.assertIn("--profile default", self.apply(*words, code=3))
+        self.apply(*words, "--profile=default")
         self.assertEqual(self.values("/c/"), {
             **group, b"/c/debug": b"true", b"/c/server/max-threads": b"1",
             b"/c/server/hosts/0": b"a", b"/c/server/hosts/1": b"b"})
@@ -133,10 +134,10 @@ class ValuesTest(CommandCase):
         self.assertEqual(self.values("/c/"),
                          {**group, b"/c/server/max-threads": b"2", b"/c/server/hosts/0": b"c"})
         self.assertIn('no profile "prd"', self.apply(*words, "--profile=prd", code=3))
-        for text, error in [("a: 1\n---\nb: 2\n", "second document"),
-                            (SPRING.replace("(", ""), "must be a profile"),
-                            ("spring.profiles.active: ${ENV}\n" + SPRING, "placeholder")]:
-            self.assertIn(error, self.apply("shop.yml", text, "--prefix=/c/", code=3))
+        for text, error in [(SPRING.replace("(", ""), "must be a profile"),
+                            ("spring.config.activate.on-cloud-platform: a", "cloud platform")]:
+            self.assertIn(error, self.apply("shop.yml", text, "--prefix=/c/", "--profile=default",
+                                            code=3))
 
     def test_get_decodes_on_request(self):
         self.put("/config", PATRONI % (100, "hunter2"))
