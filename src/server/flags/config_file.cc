@@ -237,9 +237,10 @@ absl::StatusOr<std::vector<GivenFlag>> ReadConfigFile(const std::string& path,
     return WrongOptions(fmt::format("{}: {} cannot be read: {}", origin, path,
                                     std::generic_category().message(errno)));
   }
+  const std::size_t earlier_warnings = warnings->size();
   absl::StatusOr<std::vector<GivenFlag>> flags = ParseConfig(text, path, warnings);
-  // etcd starts with such a file, so it is no error.
-  if (flags.ok() && flags->empty()) {
+  // etcd starts with such a file, so it is no error. Unknown keys have their own warnings.
+  if (flags.ok() && flags->empty() && warnings->size() == earlier_warnings) {
     warnings->push_back(
         fmt::format("{} has no settings, so this member uses the default data directory and no "
                     "TLS; check what wrote the file",

@@ -299,7 +299,7 @@ class OutageTest(ArchiveCase):
         good = int(re.search(r"revisions (\d+) to", damage)[1]) - 1
         self.assert_restore_fails(f"gap of the archive; the last good point is revision {good} ",
                                   "--to", good + 1)
-        listed = self.ask_ok(member, "history", "--prefix", "a", "--since=1h")
+        listed = self.ask_ok(member, "history", "--prefix", "a", "--since=1h", "--show-secrets")
         self.assertRegex(listed.stdout, r"changed +a +2\n.*created +a +1")
         self.assertIn("The archive has a gap", listed.stderr)
         member.stop()

@@ -15,7 +15,8 @@ from gateway_client import b64
 
 class HistoryTest(ArchiveCase):
     def history(self, member, *words):
-        return self.ask_ok(member, "history", "--limit=0", "--since=1h", "-wjson", *words).stdout
+        return self.ask_ok(member, "history", "--limit=0", "--since=1h", "-wjson", "--show-secrets",
+                           *words).stdout
 
     def test_every_read_gives_what_it_gave_before_the_compactions(self):
         members = self.bootstrap(3)
@@ -49,7 +50,7 @@ class HistoryTest(ArchiveCase):
                 lines = self.ask_ok(member, "get", "--prefix", "/k/", "--at", point).stdout.split()
                 self.assertEqual(dict(zip(lines[::2], lines[1::2])), states[revision], point)
         self.assertIn("+++", self.ask_ok(member, "diff", "--prefix", "/k/", "--from=9",
-                                         "--to=60").stdout)
+                                         "--to=60", "--show-secrets").stdout)
         self.ask_ok(member, "revert", "--prefix", "/k/", "--to=20", "--yes")
         self.assertEqual(contents(member), states[20])
         change = put(member, "undone", "1")
@@ -84,7 +85,7 @@ class HistoryTest(ArchiveCase):
             path.write_bytes(b"")  # if it were deleted, the leader would begin again
         member.start()
         member.wait_until("serves", lambda: self.ask(member, "auth", "status").returncode == 0)
-        listed = self.ask_ok(member, "--user=app:a", "history", "/app/a")
+        listed = self.ask_ok(member, "--user=app:a", "history", "/app/a", "--show-secrets")
         self.assertIn("new", listed.stdout)
         self.assertIn("is damaged", listed.stderr)
         self.assert_fails(self.ask(member, "--user=app:a", "get", "/app/a", "--at", old),

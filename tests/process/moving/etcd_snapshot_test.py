@@ -49,7 +49,8 @@ class SnapshotCase(MovingTest):
         return member.start_stele()
 
     def history(self, member):
-        return self.ask(member, "history", "--prefix", "a/", "--limit=0", "-wjson")
+        return self.ask(member, "history", "--prefix", "a/", "--limit=0", "-wjson",
+                        "--show-secrets")
 
     def expect_whole(self, member, snapshot):
         """Returns the restored etcd."""

@@ -402,7 +402,7 @@ class OldDataTest(HarmCase):
         for words, gap in (["history"], "gap after revision 3"), (
                 ["backup", "history", archive], "lacks revisions 4 to 5"):
             for text in "first", "second", "fourth", gap:
-                self.assertIn(text, self.at(members, *words, "k"))
+                self.assertIn(text, self.at(members, *words, "k", "--show-secrets"))
 
     def test_a_promotion_sees_a_reader_in_transactions_but_not_a_monitor(self):
         members = self.follow(self.source, 2)

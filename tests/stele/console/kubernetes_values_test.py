@@ -86,11 +86,14 @@ class KubernetesValuesTest(BrowserCase):
             self.kubectl("apply", "-f", "-", given=json.dumps(each))
         self.kubectl("set", "image", "deployment/web", "web=nginx:1.27")
         expected = ["-        image: nginx:1.26", "+        image: nginx:1.27"]
-        last_change = ["history", KEY, "--diff", "--limit=1"]
+        last_change = ["history", KEY, "--diff", "--limit=1", "--show-secrets"]
         self.assertEqual(lines_with(("-", "+"), self.stele(*last_change, "--decode")), expected)
         self.assertIn("bytes in hex", self.stele(*last_change))
-        everything = self.stele("diff", "--prefix", "/registry/", "--from", 1, "--decode")
-        self.assertNotRegex(everything, r"hunter2|aHVudGVyMg|bytes in hex")
+        everything = self.stele("diff", "--prefix", "/registry/", "--from", 1, "--decode",
+                                "--show-secrets")
+        self.assertNotIn("bytes in hex", everything)
+        self.assertNotRegex(self.stele("get", "--prefix", "/registry/", "--decode"),
+                            "hunter2|aHVudGVyMg")
         by_number = {diff.split("/")[0] for diff in everything.split("+++ /registry/")
                      if re.search(r"\n\+ *\d+:", diff)}
         # Their version v1 is newer than the definitions, which are those of Kubernetes 1.32.

@@ -21,8 +21,7 @@ class RolloutTest(DeliveryCase):
     def apply(self, pool, *flags, code=0):
         (self.directory / "c.yaml").write_text(f"pool: {pool}\n")
         return self.stele("apply", "-f", self.directory / "c.yaml", "--prefix=/c/", "--wait",
-                          "--show-secrets",
-                          *flags, code=code)
+                          "--show-secrets", *flags, code=code)
 
     def starts(self):
         return [line.split()[1] for line in self.read("starts").splitlines()]

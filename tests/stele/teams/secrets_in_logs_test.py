@@ -36,7 +36,8 @@ CHANGES = [
     "stele backup now; stele backup history file://$PWD/archive --prefix /shop/ --diff",
     "stele backup history file://$PWD/archive --prefix /shop/",
     "EDITOR='sed -i s/$/x/' stele edit /shop/json",
-    "stele apply -f secrets --prefix /copy/; echo 'a: 1' | stele apply -f - --prefix /copy/ --prune",
+    "stele apply -f secrets --prefix /copy/\n"
+    "echo 'a: 1' | stele apply -f - --prefix /copy/ --prune",
 ]
 FAILURES = [
     "renew; stele revert --prefix /shop/ --to $before",

@@ -80,7 +80,8 @@ class SharedClusterTest(TeamCase):
 
     def test_values_are_shown_only_to_a_person(self):
         changes = """set -e
-          change() { echo "{password: pw-$1, pool: size-$1}" | stele apply -f - --prefix /shop/ $2; }
+          change() { echo "{password: pw-$1, pool: size-$1}" |
+            stele apply -f - --prefix /shop/ $2; }
           revision() { stele get $1 -w fields | sed -n 's/^"Revision" : //p'; }
           change 1 $FLAG; change 2 $FLAG; second=$(revision /shop/)
           stele undo $second --prefix /shop/ -y $FLAG
@@ -107,8 +108,8 @@ class SharedClusterTest(TeamCase):
                     self.assertEqual(f"{value}-" in screen, value in shown, screen)
         for command in "history", "diff --from 1":
             for flag in "", "--show-secrets":
-                screen = self.on_terminal(self.shop, f"stele {command} /shop/password -w json {flag}")
-                self.assertEqual("cHctMg" in screen[1], bool(flag))
+                script = f"stele {command} /shop/password -w json {flag}"
+                self.assertEqual("cHctMg" in self.on_terminal(self.shop, script)[1], bool(flag))
 
     def test_no_stored_byte_acts_on_a_terminal(self):
         self.work("shop" + CODES)

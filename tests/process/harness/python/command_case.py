@@ -34,7 +34,8 @@ class CommandCase(MembersTest):
         self.directory = self.root
         self.cluster = self.bootstrap(self.members, self.flags, self.binary)
         self.environment = {name: value for name, value in os.environ.items()
-                            if not name.startswith(("ETCDCTL_", "STELE_", "VISUAL")) and name != "CI"}
+                            if not name.startswith(("ETCDCTL_", "STELE_", "VISUAL"))
+                            and name != "CI"}
         self.environment.update(STELE_ENDPOINTS=self.cluster[0].address, TZ="UTC",
                                 STELE_COMMAND_TIMEOUT=f"{PATIENCE_S}s", TMPDIR=str(self.root))
 
