@@ -15,7 +15,6 @@
 #include "src/command/result.h"
 #include "src/stele/history/command_parts.h"
 #include "src/stele/history/commands.h"
-#include "src/stele/history/paired_secrets.h"
 #include "src/stele/history/plan_review.h"
 #include "src/stele/values/json_text.h"
 #include "src/stele/values/kubernetes.h"
@@ -74,9 +73,6 @@ absl::StatusOr<std::string> RunEditor(const fs::path& draft, const std::string& 
   if (value.ends_with('\n') && !original.ends_with('\n')) {
     value.pop_back();
     if (value.ends_with('\r') && !original.ends_with('\r')) value.pop_back();
-    if (value != original && value.find('\n') != std::string::npos) {
-      Warn("the final line feed is left out, because the value had none; end with two to keep one");
-    }
   }
   return value;
 }
@@ -110,7 +106,7 @@ class EditCommand {
       return cli::Failure(cli::kExitBadArguments, "name one key");
     }
     STELE_TRY(CheckMessage(message_));
-    STELE_TRY_ASSIGN(const values::ViewOptions view, view_.Options(PipedView::kMasked));
+    STELE_TRY_ASSIGN(const values::ViewOptions view, view_.Options());
     const std::string& key = arguments[0];
     client::ChangePlan plan;
     plan.message = message_;
@@ -159,22 +155,19 @@ class EditCommand {
 
  private:
   static absl::Status Save(const client::Caller& caller, const client::ChangePlan& plan,
-                           values::ViewOptions view) {
-    NotePairedSecret(&caller, plan.changes[0], view);
+                           const values::ViewOptions& view) {
     const absl::StatusOr<std::int64_t> revision = client::CommitPlan(caller, plan);
     const std::string read_at = absl::StrCat("revision ", plan.revision);
     if (revision.ok()) {
-      PrintChange(&caller, plan.changes[0], {read_at, absl::StrCat("revision ", *revision)}, view);
+      PrintChange(plan.changes[0], {read_at, absl::StrCat("revision ", *revision)}, view);
       cli::PrintResult(absl::StrCat("Saved in revision ", *revision, ".\n"),
                        PlanJson(plan, {*revision}));
-      const std::string lost = LostMessageWarning(caller, plan, *revision);
-      if (!lost.empty()) Warn(lost);
     } else if (absl::IsAborted(revision.status())) {
       client::RangeReader reader(caller, plan.range, 0);
       client::KeyChange theirs{.before = plan.changes[0].before, .after = std::nullopt};
       if (const mvccpb::KeyValue* kv = reader.Peek()) theirs.after = *kv;
       if (reader.status().ok() && (theirs.before || theirs.after)) {
-        PrintChange(&caller, theirs, {read_at, "another client's change"}, view);
+        PrintChange(theirs, {read_at, "another client's change"}, view);
       }
     }
     return cli::WithGrantAdvice(revision.status(),
@@ -192,6 +185,7 @@ std::vector<cli::Command> EditCommands() {
       {"edit", "<key>", "Opens the value of a key in your editor",
        "  EDITOR=nano stele edit /config/app.yaml\n\n"
        "If another client changes the key meanwhile, nothing is written and your file is kept.\n"
+       "A value without a final line feed stays without one; end with two to add one.\n"
        "On a terminal, JSON on one line is indented for editing, and JSON must stay valid.\n",
        Prepare<EditCommand>}};
 }

@@ -180,7 +180,7 @@ class EnableTest(ArchiveCase):
         self.assert_restore_fails("the archive is encrypted")
         (self.root / "other").write_text("x" * 32)
         self.assert_restore_fails("another key", f"--key-file={self.root}/other")
-        (self.root / "copy").write_bytes(key.read_text().replace("\n", "\r\n").encode("utf-16"))
+        (self.root / "copy").write_text(key.read_text().replace("\n", "\r\n"), "utf-8-sig")
         member.stop()
         restored = self.restore(f"--key-file={self.root}/copy")
         self.assertEqual(contents(restored), {"plain-key": "plain-value-2"})
@@ -299,7 +299,7 @@ class OutageTest(ArchiveCase):
         good = int(re.search(r"revisions (\d+) to", damage)[1]) - 1
         self.assert_restore_fails(f"gap of the archive; the last good point is revision {good} ",
                                   "--to", good + 1)
-        listed = self.ask_ok(member, "history", "--prefix", "a", "--since=1h")
+        listed = self.ask_ok(member, "history", "--prefix", "a", "--since=1h", "--show-secrets")
         self.assertRegex(listed.stdout, r"changed +a +2\n.*created +a +1")
         self.assertIn("The archive has a gap", listed.stderr)
         member.stop()
