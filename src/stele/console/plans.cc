@@ -52,6 +52,12 @@ absl::Status WithBatchCommand(const absl::Status& status, const std::string& com
                                                    "`, which is not atomic"));
 }
 
+absl::Status RefuseNeighbours(Fields& fields) {
+  if (!fields.Flag("is_prefix")) return absl::OkStatus();
+  const absl::Status status = history::RefuseOpenPrefix(fields.Bytes("key"));
+  return status.ok() ? status : absl::InvalidArgumentError(status.message());
+}
+
 // What overwrites or deletes comes first, and among those the latest writes.
 std::vector<const client::KeyChange*> InOrderOfLoss(const client::ChangePlan& plan) {
   std::vector<const client::KeyChange*> changes;
@@ -108,6 +114,7 @@ Answer Plans::PreviewRevert(Fields& fields) {
   const absl::StatusOr<absl::TimeZone> zone = BrowserZone(fields);
   if (!fields.status().ok()) return fields.status();
   if (!zone.ok()) return zone.status();
+  STELE_TRY(RefuseNeighbours(fields));
   STELE_TRY_ASSIGN(const client::Target target, client::ResolveTarget(caller_, range, to, *zone));
   const std::string command =
       absl::StrCat("revert ", range.end.empty() ? "" : "--prefix ",
@@ -139,6 +146,7 @@ Answer Plans::PreviewUndo(Fields& fields) {
   const bool skips_conflicts = fields.Flag("skips_conflicts");
   const values::ViewOptions view = fields.View();
   if (!fields.status().ok()) return fields.status();
+  STELE_TRY(RefuseNeighbours(fields));
   const std::string command =
       absl::StrCat("undo ", revision, " --prefix ", cli::AsArgument(fields.Bytes("key")));
   absl::StatusOr<client::UndoPlan> undo = client::PlanUndo(

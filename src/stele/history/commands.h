@@ -22,7 +22,6 @@ struct AwaitedRollouts {
   std::string name = {};    // empty: all
   std::string prefix = {};  // only the replicas that read keys under it
   absl::Duration timeout = absl::Minutes(10);
-  bool hides_reasons = false;  // of failures, which may quote values
   std::vector<std::string> changed_keys = {};
   std::string undo = {};  // the command that reverses the change
 };

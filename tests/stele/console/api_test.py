@@ -180,6 +180,8 @@ class KeyCases:
         self.put("/a/x", "bad")
         self.start_console("--allow-writes")
         revert = {"key": b64("/a/"), "is_prefix": True, "to": str(good)}
+        self.assertIn("separator", self.api("preview-revert", 400,
+                                            **{**revert, "key": b64("/a")})["error"])
         stale = self.api("preview-revert", **revert)
         self.put("/a/y", "new")
         self.api("commit", 409, plan=stale["plan"])

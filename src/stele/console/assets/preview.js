@@ -95,9 +95,9 @@ export function openPreview({title, verb, form, ask, skipReason = () => '', star
     commitButton.disabled = true;
     result.prepend(notice('plain', 'Writing…'));
     try {
-      const {revision, warning} = await call('commit', {plan, message: message.value});
+      const {revision} = await call('commit', {plan, message: message.value});
       dialog.close();
-      toast(`Written in revision ${revision}${warning ? `, but ${warning}` : ''}.`);
+      toast(`Written in revision ${revision}.`);
       onWritten?.();
     } catch (caught) {
       const error = /** @type {Failure} */ (caught);
