@@ -60,7 +60,7 @@ class TourTest(MembersTest):
     def fill_in(self, line):
         placeholders = {
             "<the CreateRevision that was printed>": lambda: self.find(r'"CreateRevision" : (\d+)'),
-            "<the revision with 20>": lambda: self.find(r"\n(\d+) .*/pool +20\n"),
+            "<the revision with 20>": lambda: self.find(r"\n(\d+) .* created +\S+/pool "),
             "<id>": lambda: self.find(r"lease (\w+) granted"),
             "<process id of the leader, from `pgrep -a steled`>": lambda: str(next(
                 self.members[each["name"]].pid for each in self.status()

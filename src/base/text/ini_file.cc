@@ -162,8 +162,9 @@ class IniReader {
     }
     const std::size_t separator = line.find_first_of(dialect_.separators);
     if (separator == kNowhere) {
-      if (!dialect_.bare_value || !IsOptionWord(line))
+      if (!dialect_.bare_value || !IsOptionWord(line)) {
         return Refuse("the line is not `name = value`");
+      }
       return Add(folder_, line, std::string(*dialect_.bare_value));
     }
     const std::string name = Trimmed(line.substr(0, separator));

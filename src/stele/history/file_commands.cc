@@ -161,8 +161,9 @@ class ApplyCommand {
     }
     absl::StatusOr<KeyFile> file = ReadKeys(
         {path, has_prefix() ? std::optional(prefix_[0]) : std::nullopt, format_, profiles_});
-    if (!file.ok())
+    if (!file.ok()) {
       return cli::Failure(cli::kExitInvalidInput, std::string(file.status().message()));
+    }
     STELE_TRY(RefuseOpenPrefix(file->prefix));
     return file;
   }

@@ -93,8 +93,9 @@ class SourceReader {
     }
     if (!report_.status().ok()) return report_.status();
     // With --prune, a file that was cut short would delete every key.
-    if (!is_export && keys_.values.empty())
+    if (!is_export && keys_.values.empty()) {
       return absl::InvalidArgumentError(file_ + " has no keys");
+    }
     return std::move(keys_);
   }
 

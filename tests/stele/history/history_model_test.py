@@ -52,7 +52,7 @@ class ModelTest(CommandCase):
         return self.random.randrange(self.oldest, len(self.states))
 
     def lines(self, *words):
-        output = self.stele(*words, "-w", "json")
+        output = self.stele(*words, "--show-secrets", "-w", "json")
         return [json.loads(line) for line in output.splitlines() if line.startswith("{")]
 
     def write(self):
