@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "src/command/exit_status.h"
 #include "src/command/own_connection.h"
@@ -84,7 +85,13 @@ class Program {
     if (command == nullptr) flags.Add("all", &lists_all, "");
     auto arguments = flags.Parse(words_);
     if (!arguments.ok()) {
-      return UsageError(absl::StrCat(arguments.status().message(), SuggestFlag(words_, flags)),
+      absl::string_view cause = arguments.status().message();
+      // The word may be the value, and so a secret.
+      if (command != nullptr && command->path == "put" && !HasEtcdName() &&
+          absl::StartsWith(cause, "unknown ")) {
+        cause = "unknown flag; write -- before a value that starts with a dash";
+      }
+      return UsageError(absl::StrCat(cause, SuggestFlag(words_, flags)),
                         command == nullptr ? found.group : command->path);
     }
     const bool has_stray_word =
@@ -102,7 +109,7 @@ class Program {
       return absl::OkStatus();
     }
     // etcdctl ignores such a word. It is not repeated, because it may be a secret.
-    if (has_stray_word && &server::BehaviorOf(argv0_) != &server::kUnderEtcdName) {
+    if (has_stray_word && !HasEtcdName()) {
       return UsageError(command->path + " takes no arguments", command->path, kExitBadArguments);
     }
     absl::Status ready = GlobalFlags::ReadEnvironment(global, flags);
@@ -120,6 +127,8 @@ class Program {
   }
 
  private:
+  bool HasEtcdName() const { return &server::BehaviorOf(argv0_) == &server::kUnderEtcdName; }
+
   // etcdutl waits this long for a running etcd to unlock its database. Nothing here waits for that.
   void AddLockTimeout(FlagSet& flags) {
     flags.Add("timeout", &lock_timeout_, "");

@@ -18,6 +18,7 @@
 #include "src/stele/fleet/logs_command.h"
 #include "src/stele/fleet/reachability.h"
 #include "src/stele/fleet/volume_transfer.h"
+#include "src/stele/history/change_printer.h"
 
 namespace stele::fleet {
 namespace {
@@ -99,7 +100,8 @@ void DeployFlags::Register(cli::FlagSet& flags) {
 }
 
 void DeployFlags::RegisterValues(cli::FlagSet& flags) {
-  flags.Add("show-secrets", &shows_secrets, "With -w json: do not mask passwords in the spec");
+  flags.Add("show-secrets", &shows_secrets,
+            "With -w json: print the values in the spec, also in a pipe");
   flags.Add("no-values", &hides_values,
             "With -w json: mask all variables, commands and labels in the spec");
 }
@@ -114,7 +116,8 @@ void PrintChange(const JobChange& change, const DeployFlags& flags) {
   const char* result = !change.before ? "created" : *change.before == job ? "unchanged" : "updated";
   const Strings fields =
       change.before ? ChangedFields(change.before->current.spec, job.current.spec) : Strings();
-  const ShownValues shown = flags.hides_values    ? ShownValues::kNone
+  const bool hides = flags.hides_values || !history::IsPersonLooking(flags.shows_secrets);
+  const ShownValues shown = hides                 ? ShownValues::kNone
                             : flags.shows_secrets ? ShownValues::kAll
                                                   : ShownValues::kMasked;
   cli::PrintResult(absl::StrCat(job.name, " ", result, ": version ", job.current.number, ", ",

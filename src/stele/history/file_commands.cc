@@ -109,8 +109,7 @@ class ApplyCommand {
     const cli::KeyGrant grant =
         checks_ ? cli::KeyGrant::Read(file.prefix) : cli::KeyGrant::ReadWrite(file.prefix);
     const bool waits = !checks_ && !review.is_dry_run && (waits_ || !awaited_.name.empty());
-    AwaitedRollouts awaited = {awaited_.name, file.prefix, awaited_.timeout,
-                               review.view.hides_values};
+    AwaitedRollouts awaited = {awaited_.name, file.prefix, awaited_.timeout};
     if (waits) STELE_TRY(waiter_.check_access(caller, awaited, {grant}));
     absl::StatusOr<client::ChangePlan> plan = Plan(caller, file);
     if (!plan.ok()) return cli::WithGrantAdvice(SuggestBatches(plan.status()), {grant});

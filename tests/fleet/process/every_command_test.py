@@ -330,8 +330,10 @@ class EveryCommandTest(VolumeCase):
         preview = ["fleet", "run", "new", "--image=a", "--dry-run", "-w", "json",
                    "--env=SIZE=large", f"--env=URL=postgres://app:{SECRET}@db/shop"]
         command = ["--", "serve", "--password", SECRET, f"-p{SECRET}"]
-        self.assertIn("app:********@db/shop", self.quietly(*preview, *command).stdout)
-        self.assertNotIn("large", self.quietly(*preview, "--no-values", *command).stdout)
+        for flags in [], ["--no-values"]:
+            shown = self.quietly(*preview, *flags, *command).stdout
+            self.assertIn('"SIZE":"********"', shown)
+            self.assertNotIn("large", shown)
         self.assertEqual(self.stele(*preview, "--show-secrets", *command).stdout.count(SECRET), 3)
 
         failed = self.quietly(

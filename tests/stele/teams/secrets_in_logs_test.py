@@ -46,6 +46,9 @@ FAILURES = [
     f"EDITOR='stele put /shop/word {MARK}2; echo {MARK}3 >' stele edit /shop/word",
     f"EDITOR='echo {MARK} >' stele edit /shop/json --decode",
     "echo 'pool: 0' | stele apply -f - --prefix /shop/ --wait",
+    *(f"stele put /shop/word {words}" for words in (f"-{MARK}", f"--{MARK}", f"a {MARK}")),
+    *(f"printf '{lines}\\n\\n\\n' | stele txn" for lines in (
+        f'value("k") = {MARK}\\n', f'\\nput k "{MARK}', f"\\nput k -{MARK}", f"\\nset k {MARK}")),
 ]
 # By file name. Each has a mistake next to a secret.
 MISTYPED = {
