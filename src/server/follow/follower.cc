@@ -257,7 +257,7 @@ absl::Status Follower::MoveData() {
   const stelepb::FollowState state = member_.View()->follow();
   if (ShipsToSource(state.plan())) return shipper_.Run();
   const bool has_work = storage::TakesCopies(state.plan()) || state.copy().has_load();
-  return has_work ? MirrorSource(member_, &behind_before_) : absl::OkStatus();
+  return has_work ? MirrorSource(member_, &mirror_memory_) : absl::OkStatus();
 }
 
 // Every member renews the leases of a source that is kept current, so that an election here does

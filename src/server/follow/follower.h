@@ -16,6 +16,7 @@
 #include "src/server/follow/access_guard.h"
 #include "src/server/follow/follow_member.h"
 #include "src/server/follow/forwarder.h"
+#include "src/server/follow/mirror.h"
 #include "src/server/follow/shipper.h"
 #include "src/server/follow/source_clients.h"
 #include "src/server/follow/source_leases.h"
@@ -115,7 +116,7 @@ class Follower {
   std::uint64_t ttls_term_ = 0;  // in which all TTLs were last read
   absl::Duration leader_seen_at_ = -absl::InfiniteDuration();
   absl::Duration look_due_;
-  std::int64_t behind_before_ = 0;
+  MirrorMemory mirror_memory_;
   absl::Duration comparison_due_;
   bool was_decided_ = false;
   int differences_ = 0;

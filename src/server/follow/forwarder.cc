@@ -32,6 +32,14 @@ bool IsPassingRefusal(const absl::Status& status) {
          status == NoLeaderError();
 }
 
+// The source uses the same words for a request that it has refused for its size.
+absl::Status TooLargeError(const absl::Status& status) {
+  return absl::ResourceExhaustedError(absl::StrCat(
+      "stele: the write may have taken effect at the followed cluster, so read the keys before you "
+      "repeat it; ask for fewer values with it: ",
+      status.message()));
+}
+
 bool MayForward(const stelepb::FollowState& state) {
   return storage::TakesCopies(state.plan()) && !state.plan().is_source_frozen_by_other() &&
          storage::HasReadableKeys(state);
@@ -219,6 +227,8 @@ class Forwarder::Write final : public RoutedRequest {
     const bool is_promoted = storage::ServesAlone(view->follow().plan());
     deps_.source->Call(*std::move(call),
                        [self = Shared(this), is_promoted](absl::StatusOr<std::string> bytes) {
+                         if (IsResponseTooLarge(bytes.status()))
+                           return self->Fail(TooLargeError(bytes.status()));
                          if (!bytes.ok()) return self->OnSourceError(bytes.status(), false);
                          self->OnResponse(*bytes, is_promoted);
                        });

@@ -27,6 +27,8 @@ namespace {
 
 constexpr absl::Duration kConnectTimeout = absl::Seconds(2);
 constexpr std::size_t kStreamQueueBytes = std::size_t{8} << 20U;
+constexpr std::size_t kMessageBytesLeast = std::size_t{16} << 20U;
+constexpr std::size_t kMessageBytesMost = std::size_t{1} << 30U;
 constexpr std::size_t kMetricsBytesMax = std::size_t{16} << 20U;
 
 // A stream with its own connection and thread. The thread waits while the queue is full.
@@ -214,7 +216,9 @@ class GrpcSource final : public Source {
     link.connection.address = url.HostPort();
     link.connection.tls = url.tls ? tls_ : nullptr;
     link.connection.connect_timeout = kConnectTimeout;
-    link.connection.max_receive_message_bytes = std::size_t{1} << 30U;
+    // A message is held three times: as it arrives, in the queue, and parsed.
+    link.connection.max_receive_message_bytes =
+        std::clamp(deps_.read_bytes / 3, kMessageBytesLeast, kMessageBytesMost);
     link.user = options_.follow_user;
     link.password = [this] {
       absl::StatusOr<std::string> password = ReadPasswordFile(options_.follow_password_file);

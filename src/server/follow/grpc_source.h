@@ -18,6 +18,7 @@ struct GrpcSourceDependencies {
   std::string work_dir;                       // for snapshots
   std::function<std::uint64_t()> cluster_id;  // of the source; 0 if it is not known yet
   std::uint64_t own_cluster_id = 0;
+  std::size_t read_bytes = 0;  // MemoryBudget::read_bytes
 };
 
 // Reads the files of the flags; the error begins with the flag. Without --follow, every call fails.

@@ -5,7 +5,6 @@
 #include <string>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/base/status_macros.h"
@@ -37,9 +36,11 @@ class Mirror {
 
   // Copies revisions from a watch. Returns RevisionDoesNotFitError if the source has another
   // history, and OK when `is_too_far` holds for the number of missing revisions.
-  absl::Status Watch(const std::function<bool(std::int64_t)>& is_too_far) {
+  absl::Status Watch(const std::function<bool(std::int64_t)>& is_too_far,
+                     bool is_continuation_shown) {
     // The first revision is one that the copy has, to show that the history continues it.
-    SourceWatch watch(member_, first_);
+    // etcd's time for cutting a response into fragments grows with the square of its events.
+    SourceWatch watch(member_, is_continuation_shown ? next_ : first_, !FollowsEtcd(plan_));
     absl::Duration silent_until = member_.Now() + kFirstResponseMax;
     absl::Status status;
     while (status.ok() && GoesOn() && !is_too_far(member_.board->written() - next_)) {
@@ -201,28 +202,32 @@ absl::Status CopyFromSnapshot(const FollowMember& member) {
   return status;
 }
 
-absl::Status CopyNewRevisions(const FollowMember& member, Reader::View view,
-                              std::int64_t* behind_before) {
+absl::Status CopyNewRevisions(const FollowMember& member, Reader::View view, MirrorMemory* memory) {
+  std::int64_t* const behind_before = &memory->behind_before;
   STELE_TRY_ASSIGN(const auto source, member.SourceStatus());
   const auto is_too_far = [&, is_etcd = FollowsEtcd(view->follow().plan())](std::int64_t behind) {
     if (behind < std::int64_t{kRevisionsAtOnce}) *behind_before = 0;
     return is_etcd && CatchesUpBySnapshot(behind, source.dbsize(), *behind_before);
   };
   const std::int64_t behind = source.header().revision() - view->current_revision();
+  bool is_too_large = false;
   if (!is_too_far(behind)) {
-    absl::Status status = Mirror(&member, std::exchange(view, nullptr)).Watch(is_too_far);
-    const bool is_too_large = absl::StrContains(status.message(), "larger than max");
+    // The snapshot has just shown it, and its last revision alone may be too large for a watch.
+    const bool is_shown = std::exchange(memory->oversized_until, 0) == view->current_revision();
+    absl::Status status = Mirror(&member, std::exchange(view, nullptr)).Watch(is_too_far, is_shown);
+    is_too_large = IsResponseTooLarge(status);
     if (status != storage::CompactedError() && !is_too_large) return status;
   }
   view.reset();
   absl::Status status = CopyFromSnapshot(member);
   if (status.ok()) *behind_before = behind;
+  if (status.ok() && is_too_large) memory->oversized_until = member.View()->current_revision();
   return status;
 }
 
 }  // namespace
 
-absl::Status MirrorSource(const FollowMember& member, std::int64_t* behind_before) {
+absl::Status MirrorSource(const FollowMember& member, MirrorMemory* memory) {
   STELE_TRY_ASSIGN(Reader::View view, member.replica.Read());
   const stelepb::FollowState state = view->follow();
   if (state.copy().has_load()) return DrainCopy(member);
@@ -231,7 +236,7 @@ absl::Status MirrorSource(const FollowMember& member, std::int64_t* behind_befor
   member.board->set_confirmed_ms(
       archive::ConfirmedMs(*view, member.board->confirmed_ms()).value_or(0));
   STELE_TRY(VerifySource(member));
-  absl::Status status = CopyNewRevisions(member, std::move(view), behind_before);
+  absl::Status status = CopyNewRevisions(member, std::move(view), memory);
   if (status != storage::RevisionDoesNotFitError()) return status;
   return member.Halt(state.plan(),
                      fmt::format("the source's history does not continue revision {} of the copy; "

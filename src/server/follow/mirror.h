@@ -9,8 +9,14 @@ namespace stele::server {
 
 inline constexpr char kCopyTask[] = "cannot copy the source";
 
+// What MirrorSource keeps from call to call.
+struct MirrorMemory {
+  std::int64_t behind_before = 0;  // for CatchesUpBySnapshot
+  // The last revision from a snapshot that has replaced a watch whose response was too large.
+  std::int64_t oversized_until = 0;
+};
+
 // On the leader. Blocks until following ends, this member stops leading, or something fails.
-// `behind_before` is kept from call to call, for CatchesUpBySnapshot.
-absl::Status MirrorSource(const FollowMember& member, std::int64_t* behind_before);
+absl::Status MirrorSource(const FollowMember& member, MirrorMemory* memory);
 
 }  // namespace stele::server

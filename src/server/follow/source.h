@@ -12,6 +12,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/cord.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/server/follow/source_copy.h"
@@ -51,6 +52,12 @@ inline absl::Status UnreachableError(const std::string& why) {
 }
 inline bool IsUnreachable(const absl::Status& status) {
   return status.GetPayload("stele.not-sent").has_value();
+}
+
+// Whether the source has sent a response that exceeds this member's memory. gRPC has no code for
+// that, so it goes by gRPC's words.
+inline bool IsResponseTooLarge(const absl::Status& status) {
+  return absl::StrContains(status.message(), "larger than max");
 }
 
 // Marks the error of a source that is running, but refuses this member's password or certificate.

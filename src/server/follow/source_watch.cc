@@ -7,14 +7,13 @@
 
 namespace stele::server {
 
-SourceWatch::SourceWatch(const FollowMember& member, std::int64_t from) {
+SourceWatch::SourceWatch(const FollowMember& member, std::int64_t from, bool takes_fragments) {
   etcdserverpb::WatchRequest request;
   etcdserverpb::WatchCreateRequest& create = *request.mutable_create_request();
   create.set_key(std::string(1, '\0'));
   create.set_range_end(std::string(1, '\0'));
   create.set_start_revision(from);
-  // etcd's time for cutting a response into fragments grows with the square of its events.
-  create.set_fragment(!FollowsEtcd(member.Plan()));
+  create.set_fragment(takes_fragments);
   stream_ = member.source->Watch(request.SerializeAsString());
 }
 

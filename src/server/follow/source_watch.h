@@ -14,7 +14,8 @@ inline constexpr absl::Duration kFirstResponseMax = absl::Seconds(30);
 
 class SourceWatch {
  public:
-  SourceWatch(const FollowMember& member, std::int64_t from);
+  // Without fragments, a response may be too large (IsResponseTooLarge).
+  SourceWatch(const FollowMember& member, std::int64_t from, bool takes_fragments = true);
 
   // Returns the next events, nothing after the timeout `patience`, or CompactedError.
   absl::StatusOr<std::optional<etcdserverpb::WatchResponse>> Next(absl::Duration patience);

@@ -114,8 +114,9 @@ absl::Status Node::MakeFollower() {
   const auto source_id = [this] {
     return member_->replica().View()->follow().plan().source_cluster_id();
   };
-  STELE_TRY_ASSIGN(source_, OpenGrpcSource({&common_.options, &file_system_, data_dir_->store(),
-                                            source_id, member_->replica().cluster_id()}));
+  STELE_TRY_ASSIGN(
+      source_, OpenGrpcSource({&common_.options, &file_system_, data_dir_->store(), source_id,
+                               member_->replica().cluster_id(), common_.memory_budget.read_bytes}));
   follower_ = AttachFollower(common_, member_.get(), source_.get());
   member_->maintenance().CompactThrough(&follower_->forwarder());
   return absl::OkStatus();

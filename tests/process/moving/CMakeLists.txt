@@ -29,6 +29,7 @@ stele_python_test(stele_follow_test follow_test.py TIMEOUT 600 SHARDS 4 WEIGHT 2
              CopyTest.test_a_large_etcd_is_compared_without_a_call_that_blocks_its_writes
              SwitchTest.test_the_return_waits_for_a_compaction_that_reaches_the_source_late
              SwitchTest.test_clients_notice_neither_promotion_nor_return)
+stele_python_test(stele_follow_small_standby_test small_standby_test.py TIMEOUT 600 WEIGHT 2)
 stele_python_test(stele_follow_3_5_test follow_test.py TIMEOUT 900 WEIGHT 2 LONG ARGS ${etcd_3_5})
 stele_python_test(stele_follow_harm_test follow_harm_test.py TIMEOUT 600 SHARDS 3
   SHORT_ARGS CallsTest CertificatesTest
