@@ -87,9 +87,10 @@ void Resign(const ClientPorts& ports, const CallPtr& call, const pb::ResignReque
           ports.reader->Serializable()->current_revision());
 }
 
-void Leader(const ClientPorts& ports, const CallPtr& call, const pb::LeaderRequest& request) {
+void Leader(const ClientPorts& ports, const std::shared_ptr<LeaderResponses>& responses,
+            const CallPtr& call, const pb::LeaderRequest& request) {
   ports.reader->Linearizable(
-      [facts = ports.facts, guard = ports.guard, call,
+      [responses, guard = ports.guard, call,
        prefix = QueuePrefix(request.name())](absl::StatusOr<Reader::View> view) {
         if (!view.ok()) return call->Finish(view.status());
         etcdserverpb::RangeResponse found;
@@ -98,16 +99,15 @@ void Leader(const ClientPorts& ports, const CallPtr& call, const pb::LeaderReque
         if (read.ok()) read = (*view)->Range(head, &found);
         if (!read.ok()) return call->Finish(read);
         if (found.kvs().empty()) return call->Finish(NoLeaderElectedError());
-        pb::LeaderResponse response;
-        response.mutable_header()->set_revision(found.header().revision());
-        *response.mutable_kv() = std::move(*found.mutable_kvs(0));
-        ReplyWithHeader(*facts, call.get(), &response);
+        responses->Write(*call, found.header().revision(), found.kvs(0));
+        call->Finish(absl::OkStatus());
       });
 }
 
 }  // namespace
 
 void AddElectionMethods(const QueuePorts& ports, MethodRows* rows) {
+  const auto responses = std::make_shared<LeaderResponses>(ports.client);
   rows->AddUnary<pb::CampaignRequest>(
       "/v3electionpb.Election/Campaign", ports.client.facts,
       [ports](CallPtr call, std::unique_ptr<pb::CampaignRequest> request) {
@@ -125,13 +125,14 @@ void AddElectionMethods(const QueuePorts& ports, MethodRows* rows) {
       });
   rows->AddUnary<pb::LeaderRequest>(
       "/v3electionpb.Election/Leader", ports.client.facts,
-      [ports = ports.client](const CallPtr& call, std::unique_ptr<pb::LeaderRequest> request) {
-        Leader(ports, call, *request);
+      [ports = ports.client, responses](const CallPtr& call,
+                                        std::unique_ptr<pb::LeaderRequest> request) {
+        Leader(ports, responses, call, *request);
       });
   rows->AddServerStream<pb::LeaderRequest>(
       "/v3electionpb.Election/Observe", ports.client.facts,
-      [ports = ports.client](CallPtr call, std::unique_ptr<pb::LeaderRequest> request) {
-        Observation::Start(ports, std::move(call), QueuePrefix(request->name()));
+      [ports = ports.client, responses](CallPtr call, std::unique_ptr<pb::LeaderRequest> request) {
+        Observation::Start(ports, responses, std::move(call), QueuePrefix(request->name()));
       });
 }
 

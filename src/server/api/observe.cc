@@ -2,21 +2,24 @@
 
 #include <utility>
 
-#include "proto/election.pb.h"
 #include "src/server/rpc/guard.h"
-#include "src/server/rpc/headers.h"
 #include "src/server/rpc/queue_keys.h"
 
 namespace stele::server {
 
 namespace pb = etcdserverpb;
 
-Observation::Observation(ClientPorts ports, std::shared_ptr<Call> call, std::string prefix)
-    : ports_(std::move(ports)), call_(std::move(call)), prefix_(std::move(prefix)) {}
+Observation::Observation(ClientPorts ports, std::shared_ptr<LeaderResponses> responses,
+                         std::shared_ptr<Call> call, std::string prefix)
+    : ports_(std::move(ports)),
+      responses_(std::move(responses)),
+      call_(std::move(call)),
+      prefix_(std::move(prefix)) {}
 
-void Observation::Start(const ClientPorts& ports, std::shared_ptr<Call> call, std::string prefix) {
+void Observation::Start(const ClientPorts& ports, std::shared_ptr<LeaderResponses> responses,
+                        std::shared_ptr<Call> call, std::string prefix) {
   std::shared_ptr<Observation> observation(
-      new Observation(ports, std::move(call), std::move(prefix)));
+      new Observation(ports, std::move(responses), std::move(call), std::move(prefix)));
   observation->call_->NotifyCancelled([observation] { observation->OnCancelled(); });
   observation->Look();
 }
@@ -96,10 +99,8 @@ void Observation::OnLeaderChange(std::uint64_t step, const pb::WatchResponse& re
 }
 
 void Observation::Tell(std::int64_t revision, const mvccpb::KeyValue& kv) {
-  v3electionpb::LeaderResponse response;
-  FillHeader(*ports_.facts, revision, response.mutable_header());
-  *response.mutable_kv() = kv;
-  call_->Write(response.SerializeAsString());
+  responses_->Write(*call_, revision, kv);
+  if (call_->ended()) OnCancelled();
 }
 
 bool Observation::EndWatch(std::uint64_t step) {

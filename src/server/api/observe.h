@@ -6,6 +6,7 @@
 #include <mutex>
 #include <string>
 
+#include "src/server/api/leader_responses.h"
 #include "src/server/rpc/call.h"
 #include "src/server/rpc/ports.h"
 
@@ -14,10 +15,12 @@ namespace stele::server {
 class Observation : public std::enable_shared_from_this<Observation> {
  public:
   // `prefix` of the election's keys.
-  static void Start(const ClientPorts& ports, std::shared_ptr<Call> call, std::string prefix);
+  static void Start(const ClientPorts& ports, std::shared_ptr<LeaderResponses> responses,
+                    std::shared_ptr<Call> call, std::string prefix);
 
  private:
-  Observation(ClientPorts ports, std::shared_ptr<Call> call, std::string prefix);
+  Observation(ClientPorts ports, std::shared_ptr<LeaderResponses> responses,
+              std::shared_ptr<Call> call, std::string prefix);
   // Finds the leader, or waits for the first one.
   void Look();
   void OnView(const absl::StatusOr<Reader::View>& view);
@@ -32,6 +35,7 @@ class Observation : public std::enable_shared_from_this<Observation> {
   void OnCancelled();
 
   const ClientPorts ports_;
+  const std::shared_ptr<LeaderResponses> responses_;
   const std::shared_ptr<Call> call_;
   const std::string prefix_;
 

@@ -114,6 +114,7 @@ void QueueEntry::OnWritten(const storage::CommandResult& result, bool is_new) {
 
 void QueueEntry::Wait() {
   waited_ = true;
+  std::string().swap(wish_.value);
   call_->StepAside();
   std::shared_ptr<QueueWait> wait =
       QueueWait::Start(ports_.client.reader, ports_.client.watches, prefix_, create_revision_ - 1,

@@ -78,7 +78,7 @@ class QueueEntry : public std::enable_shared_from_this<QueueEntry> {
 
   const QueuePorts ports_;
   const std::shared_ptr<Call> call_;
-  const Wish wish_;
+  Wish wish_;  // without its value while it waits
   const std::string prefix_;
   AtHead at_head_;
 

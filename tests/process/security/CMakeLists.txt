@@ -15,6 +15,7 @@ stele_python_test(stele_ended_access_test ended_access_test.py TIMEOUT 300 SHARD
 stele_python_test(stele_following_test following_test.py TIMEOUT 300)
 stele_python_test(stele_certificate_upgrade_test certificate_upgrade_test.py TIMEOUT 300 LONG
   ARGS ${release_0_3})
+stele_python_test(stele_large_elections_test large_elections_test.py TIMEOUT 400 WEIGHT 2)
 stele_python_test(stele_join_test join_test.py TIMEOUT 900 SHARDS 3 SHORT_SCALE 0.25)
 stele_python_test(stele_secure_start_test secure_start_test.py TIMEOUT 600 SHARDS 2)
 stele_python_test(stele_adoption_test adoption_test.py TIMEOUT 600 SHARDS 2)
