@@ -200,14 +200,19 @@ void Security::OnAuthOutput(const storage::ApplyOutput& output) {
   if (gate_keeper_->is_auth_off() != was_open) {
     spdlog::info("authentication is {}", was_open ? "on: requests need a user" : "off");
   }
-  replica_->watch_hub().OnAuthChanged();
+  std::vector<std::string> logged_out;
+  for (const storage::TokenChange& change : output.token_changes) {
+    if (change.kind == storage::TokenChange::Kind::kUserChanged) logged_out.push_back(change.user);
+  }
+  replica_->watch_hub().OnAuthChanged(std::move(logged_out), replica_->View()->auth().revision());
 }
 
 void Security::OnStoreReplaced() {
   LoadRevocations();
   tokens_->Clear();
   gate_keeper_->OnAuthState(replica_->View()->auth());
-  replica_->watch_hub().OnAuthChanged();
+  // Any password may have changed meanwhile.
+  replica_->watch_hub().OnAuthChanged({""}, replica_->View()->auth().revision());
 }
 
 }  // namespace stele::server

@@ -16,7 +16,9 @@ class ListenerCall final : public Call {
  public:
   explicit ListenerCall(WatchListener listener) : listener_(std::move(listener)) {}
 
-  std::optional<std::string> Metadata(std::string_view /*name*/) const override { return {}; }
+  std::optional<std::string> Metadata(std::string_view name) const override {
+    return listener_.reader == nullptr ? std::nullopt : listener_.reader->Metadata(name);
+  }
   absl::Time deadline() const override { return absl::InfiniteFuture(); }
   std::string peer() const override { return "internal"; }
   bool ended() const override { return ended_; }

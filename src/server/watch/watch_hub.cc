@@ -11,6 +11,7 @@
 #include "src/raft/check.h"
 #include "src/server/runtime/mutation.h"
 #include "src/server/watch/fan_out.h"
+#include "src/storage/auth/auth_errors.h"
 
 namespace stele::server {
 namespace {
@@ -28,6 +29,8 @@ constexpr absl::string_view kCompactedText =
     "etcdserver: mvcc: required revision has been compacted";
 constexpr absl::string_view kNoLeaderText = "etcdserver: no leader";
 constexpr absl::string_view kLogInText = "etcdserver: authentication is enabled, log in";
+constexpr absl::string_view kLoggedOutText =
+    "stele: the token of this stream has ended, log in again";
 constexpr absl::string_view kTooManyText = "stele: too many watches on this stream";
 constexpr absl::string_view kTooManyOfAllText = "stele: too many watches on this member";
 constexpr absl::string_view kTooLongText = "stele: too many watches of long keys";
@@ -121,7 +124,9 @@ void WatchHub::RefuseCreate(WatchStreamId stream, const absl::Status& why) {
   inbox_->Post(std::move(asked));
 }
 
-void WatchHub::OnAuthChanged() { inbox_->Post(AuthChanged{}); }
+void WatchHub::OnAuthChanged(std::vector<std::string> logged_out, std::uint64_t revision) {
+  inbox_->Post(AuthChanged{std::move(logged_out), revision});
+}
 
 void WatchHub::Cancel(WatchStreamId stream, WatchId watch) {
   inbox_->Post(CancelAsked{stream, watch});
@@ -246,6 +251,9 @@ void WatchHub::Handle(CreateAsked& asked) {
   if (asked.refusal.empty()) {
     const absl::Status may = MayWatch(surroundings_.view()->auth(), asked.caller, range);
     if (!may.ok()) asked.refusal = RefusalText(may);
+    if (may.ok() && IsLoggedOut(*stream, asked.caller)) {
+      asked.refusal = RefusalText(storage::InvalidAuthTokenError());
+    }
   }
   if (stream->watchers.size() >= options_.stream_watches_max) {
     options_.hits->Note(Limit::kWatches);
@@ -368,22 +376,43 @@ void WatchHub::Handle(AllStreamsEnded& ended) {
   for (WatchStream* stream : table_.Streams()) EndStream(stream, ended_);
 }
 
-void WatchHub::Handle(AuthChanged& /*changed*/) {
+bool WatchHub::IsLoggedOut(const WatchStream& stream, const Call::CallerPtr& caller) const {
+  if (logged_out_at_.empty() || caller == nullptr) return false;
+  const auto is_older = [&](const std::string& user) {
+    const auto found = logged_out_at_.find(user);
+    return found != logged_out_at_.end() && caller->auth_revision() < found->second;
+  };
+  return (is_older(caller->user()) || is_older("")) && stream.call->credentials().has_value();
+}
+
+void WatchHub::Handle(AuthChanged& changed) {
   const std::shared_ptr<const storage::ReadView> view = surroundings_.view();
   // Many changes in a row are judged together.
   const std::pair rules(view->auth().enabled(), view->auth().revision());
-  if (std::exchange(judged_by_, rules) == rules) return;
+  for (const std::string& user : changed.logged_out) {
+    logged_out_at_[user] = changed.revision;
+    if (!user.empty() && view->auth().FindUser(user) == nullptr) logged_out_at_.erase(user);
+  }
+  // A standby takes the auth revision of its source, which may be lower.
+  for (auto& [user, revision] : logged_out_at_) revision = std::min(revision, rules.second);
+  if (!rules.first) logged_out_at_.clear();
+  if (std::exchange(judged_by_, rules) == rules && changed.logged_out.empty()) return;
   std::vector<std::pair<Watcher*, std::string>> ended;
   for (WatchStream* stream : table_.Streams()) {
     bool knows_all = true;
+    bool is_logged_out = false;
     std::vector<std::pair<Watcher*, std::string>> refused;
     for (const auto& [id, watcher] : stream->watchers) {
       const absl::Status may = MayWatch(view->auth(), watcher->caller, watcher->range);
+      is_logged_out |= may.ok() && IsLoggedOut(*stream, watcher->caller);
       if (may.ok()) continue;
       refused.emplace_back(watcher.get(), RefusalText(may));
       knows_all &= watcher->caller != nullptr && !watcher->caller->user().empty();
     }
-    if (knows_all) {
+    if (is_logged_out) {
+      // A client that knows the new password logs in again, and misses no event.
+      EndStream(stream, absl::UnavailableError(kLoggedOutText));
+    } else if (knows_all) {
       ended.insert(ended.end(), refused.begin(), refused.end());
     } else {
       // Nobody had to log in until now. Clients open another stream for this error, log in for it,

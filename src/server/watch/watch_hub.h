@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <functional>
 #include <limits>
+#include <map>
 #include <memory>
 #include <span>
 #include <string_view>
@@ -136,8 +137,9 @@ class WatchHub : public Pump {
   // While `refusal` is an error, all streams end with it instead.
   void SetLeaderKnown(bool known, absl::Status refusal = {});
   // Users or roles have changed: watches of ranges that their callers may not read any more end.
-  // Called before the events behind that change are published.
-  void OnAuthChanged();
+  // Called before the events behind that change are published. Streams also end if their token
+  // is of a user in `logged_out`, and older than the auth revision `revision`. "" is every user.
+  void OnAuthChanged(std::vector<std::string> logged_out = {}, std::uint64_t revision = 0);
   // Ends every stream, also those opened later. For shutting down.
   void EndAllStreams(absl::Status status);
 
@@ -170,6 +172,7 @@ class WatchHub : public Pump {
   void Handle(LeaderKnown& leader);
   void Handle(AllStreamsEnded& ended);
   void Handle(AuthChanged& changed);
+  bool IsLoggedOut(const WatchStream& stream, const Call::CallerPtr& caller) const;
   void Handle(TableAsked& asked) { asked.read(table_, published_revision_); }
 
   bool HandleInputs();
@@ -224,6 +227,8 @@ class WatchHub : public Pump {
   const WatchSurroundings surroundings_;
   // The newest state of users and roles by which all watches were judged: on or off, and revision.
   std::pair<bool, std::uint64_t> judged_by_ = {false, 0};
+  // By user, the auth revision that has ended the tokens before it.
+  std::map<std::string, std::uint64_t> logged_out_at_;
   WatchCounters counters_;
   const std::shared_ptr<WatchInbox> inbox_;
   std::atomic<WatchStreamId> next_stream_{1};

@@ -115,7 +115,10 @@ bool WatchHub::FeedWholeRevision(HistoryPass* pass) {
   if (large_memory_->bytes() > options_.large_response_bytes) {
     // Earlier responses are still being sent.
     if (now - whole_revision_read_at_ < options_.large_response_timeout) return false;
-    FinishWholeRevision(TooLargeError(revision));
+    FinishWholeRevision(absl::ResourceExhaustedError(absl::StrCat(
+        "stele: the events of revision ", revision,
+        " have no room, because other clients do not read theirs; `stele watchers` lists those. "
+        "Watch again from that revision, with fragment enabled")));
     return true;
   }
   whole_revision_read_at_ = now;

@@ -52,7 +52,10 @@ struct CreateAsked {
   std::string refusal = {};          // not empty: the watch must not begin
 };
 // Users or roles are not what they were.
-struct AuthChanged {};
+struct AuthChanged {
+  std::vector<std::string> logged_out;  // see WatchHub::OnAuthChanged
+  std::uint64_t revision = 0;
+};
 struct CancelAsked {
   WatchStreamId stream;
   WatchId watch;

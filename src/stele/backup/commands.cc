@@ -47,10 +47,12 @@ struct DisableCommand {
       PrintResult(session, {{"enabled", false}, {"changed", false}}, "Backup is off already.\n");
       return absl::OkStatus();
     }
+    STELE_TRY(MarkEnding(caller, true));
     const absl::Status uploaded =
         IsStopped(stored) ? absl::FailedPreconditionError("this cluster was uploading nothing")
                           : UploadLastWrites(caller, &stored);
     if (!uploaded.ok() && !IsStopped(stored) && !is_confirmed) {
+      MarkEnding(caller, false).IgnoreError();
       return cli::Failure(cli::kExitError,
                           absl::StrCat("backup stays on: ", uploaded.message(),
                                        ". See `stele backup status`, or add --yes"));

@@ -186,6 +186,7 @@ class EnableCommand {
     STELE_TRY(CheckIsProtected(stored, config, checked.shares_disk()));
     STELE_TRY(DecideOnCas(stored, checked.has_cas(), &config));
     stored.config = config;
+    if (stored.is_ending) STELE_TRY(MarkEnding(caller, false));
     STELE_TRY(WriteConfig(caller, &stored));
     if (!config.key_file().empty()) {
       std::cerr << "Keep a copy of the key elsewhere: without it, nothing can be restored.\n";

@@ -49,6 +49,7 @@ absl::StatusOr<StoredConfig> ReadStoredConfig(const client::Caller& caller) {
       stored.config.emplace().ParseFromString(setting.value());
       stored.version = setting.version();
     }
+    stored.is_ending |= setting.name() == archive::kEndingSetting;
     if (setting.name() == archive::kProgressSetting) {
       stored.progress.ParseFromString(setting.value());
     }
@@ -65,6 +66,13 @@ absl::Status WriteConfig(const client::Caller& caller, StoredConfig* stored) {
   const auto changed = client::ChangeSetting(caller, change);
   if (changed.ok()) stored->version = changed->version();
   return changed.status();
+}
+
+absl::Status MarkEnding(const client::Caller& caller, bool is_ending) {
+  stelepb::SettingChange change;
+  change.set_name(archive::kEndingSetting);
+  change.set_remove(!is_ending);
+  return client::ChangeSetting(caller, change).status();
 }
 
 absl::Status UploadLastWrites(const client::Caller& caller, StoredConfig* stored) {

@@ -19,6 +19,7 @@ struct StoredConfig {
   stelepb::BackupProgress progress;
   std::uint64_t cluster_id = 0;
   std::int64_t revision = 0;  // of the store
+  bool is_ending = false;     // archive::kEndingSetting exists
 };
 
 absl::StatusOr<StoredConfig> ReadStoredConfig(const client::Caller& caller);
@@ -43,5 +44,8 @@ std::string WithUrlOf(const stelepb::BackupConfig& config, const std::string& te
 
 // Replaces Unimplemented by what to do.
 absl::Status ExplainOldServer(const absl::Status& status);
+
+// Writes or removes archive::kEndingSetting.
+absl::Status MarkEnding(const client::Caller& caller, bool is_ending);
 
 }  // namespace stele::backup

@@ -16,6 +16,9 @@ namespace stele::archive {
 inline constexpr char kConfigSetting[] = "backup/config";
 inline constexpr char kProgressSetting[] = "backup/progress";
 inline constexpr char kRestoredSetting[] = "backup/restored";
+// Exists from before the last upload of `backup disable` until the next `backup enable`, so that an
+// archive knows that its cluster went on without it.
+inline constexpr char kEndingSetting[] = "backup/ending";
 
 // Whether the text has the scheme of an archive, in any case.
 bool IsArchiveUrl(const std::string& text);

@@ -45,7 +45,10 @@ struct NewestState {
   std::string note;
   std::optional<AccessState> access = {};  // none: that of the point
   std::string access_note = {};
+  bool was_disabled = false;  // only known together with `access`
 };
+
+bool IsEnding(const storage::ReadView& view) { return !view.Settings(kEndingSetting).empty(); }
 
 NewestState TurnedOff(const std::string& reason) {
   return {stelepb::BackupConfig(),
@@ -80,6 +83,7 @@ absl::StatusOr<NewestState> ReadNewestState(const Inventory& inventory, const st
   if (status.ok()) {
     if (!newest.config) newest.config = LastingConfig(*(*replay)->View());
     newest.access = AccessState::Of(*(*replay)->View());
+    newest.was_disabled = IsEnding(*(*replay)->View());
     return newest;
   }
   if (absl::IsUnavailable(status) || absl::IsCancelled(status)) return status;
@@ -96,11 +100,14 @@ absl::StatusOr<std::string> KeepNewestAccess(const NewestState& newest,
                                              const RestoreChoices& choices, Replay* replay,
                                              RestoredPoint* restored) {
   restored->access_note = newest.access_note;
+  if (newest.access ? newest.was_disabled : IsEnding(*replay->View())) {
+    restored->access_note = AccessWarning("`stele backup disable`");
+  }
   const AccessState point = AccessState::Of(*replay->View());
   const bool has_access = !point.users.users().empty() || !point.certificates.empty();
-  if (!newest.access_note.empty() && has_access && !choices.wants_old_users) {
+  if (!restored->access_note.empty() && has_access && !choices.wants_old_users) {
     return absl::FailedPreconditionError(
-        newest.access_note +
+        restored->access_note +
         " Access that was removed since would be back. To restore the users of the point and "
         "review them yourself, add --old-users");
   }
@@ -157,6 +164,10 @@ std::string AddBackupSettings(const NewestState& newest, const std::string& dril
         newest.note.empty()
             ? "The backup settings changed after this point; the cluster gets the newest ones."
             : newest.note;
+  }
+  if (IsEnding(view)) {
+    changes->emplace_back().set_name(kEndingSetting);
+    changes->back().set_remove(true);
   }
   changes->emplace_back().set_name(kRestoredSetting);
   changes->back().set_value(record.SerializeAsString());

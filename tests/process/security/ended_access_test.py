@@ -17,9 +17,10 @@ from waiting import eventually
 
 
 class AccessCase(SecureClientsTest):
-    def open_watch(self, files):
+    def open_watch(self, files, headers=None):
         connection = self.connect(files)
-        connection.request("POST", "/v3/watch", json.dumps({"create_request": {"key": b64("k")}}))
+        connection.request("POST", "/v3/watch", json.dumps({"create_request": {"key": b64("k")}}),
+                           headers or {})
         stream = connection.getresponse()
         self.assertIn(b"created", stream.readline())
         return stream
@@ -167,6 +168,40 @@ class ClientTest(AccessCase):
                    "--new-cas", "--data-dir=restored"]
         self.assertIn("add --old-users", self.stele(*restore, code=1))
         self.stele(*restore, "--old-users")
+
+    def test_a_restore_from_a_disabled_backup_needs_a_flag(self):
+        self.init()
+        key, url = self.root / "key", f"file://{self.root}/archive"
+        key.write_text("k" * 64)
+        self.issue("leaver", "leaver")
+        self.enable_backup(url, key)
+        self.stele("put", "k", "v")
+        self.stele("backup", "disable")
+        self.stele("user", "delete", "leaver")
+        restore = ["snapshot", "restore", url, f"--key-file={key}"]
+        for point in "latest", "1":
+            self.assertIn("add --old-users", self.stele(*restore, f"--to={point}", code=1))
+        self.stele(*restore, "--old-users", "--data-dir=old")
+        self.enable_backup(url, key)
+        self.stele(*restore, "--data-dir=new")
+
+    def test_a_watch_ends_with_the_password_that_opened_it(self):
+        files = self.init().root_files
+        self.stele("user", "add", "app:leaked")
+        certified = self.open_watch(self.issue("app", "app"))
+
+        def watch(password):
+            _, login = self.post(files, "auth/authenticate", {"name": "app", "password": password})
+            return self.open_watch(files, {"Authorization": login["token"]})
+
+        ended = watch("leaked")
+        self.post(files, "auth/user/changepw", {"name": "app", "password": "new"})
+        renewed = watch("new")
+        self.stele("role", "add", "other")
+        self.stele("put", "k", "secret")
+        self.assertIn(b"log in again", ended.readline())
+        for stream in certified, renewed:
+            self.assertIn(b64("secret").encode(), stream.readline())
 
     def test_a_restore_with_the_cas_shuts_out_the_former_members(self):
         former, key, url = self.init(), self.root / "key", f"file://{self.root}/archive"

@@ -128,7 +128,8 @@ TEST_F(LargeRevisionTest, AResponseWaitsForTheMemoryOfEarlierOnes) {
   PublishAndRun({Deletes("efgh")});
   now_ += absl::Minutes(1);
   Run();
-  EXPECT_THAT(TakeLines(*call()), ElementsAre(HasSubstr("canceled")));
+  EXPECT_THAT(TakeLines(*call()),
+              ElementsAre(HasSubstr("canceled 'stele: the events of revision 5 have no room")));
 }
 
 TEST_F(LargeRevisionTest, FragmentsHaveNoLimitAndNothingComesBetweenThem) {
