@@ -229,6 +229,8 @@ int Main(const Strings& words) {
   cli::FlagSet flags;
   own.Register(flags);
   global.RegisterConnection(flags);
+  // As for steled, a later flag overrides that of a unit or a script.
+  for (const cli::Flag& flag : flags.flags()) flags.LetLastValueWin(flag.name);
   const cli::FlagSet from_environment = flags;
   bool help = false;
   bool version = false;

@@ -2,10 +2,13 @@
 #include <iostream>
 #include <memory>
 
+#include "absl/strings/str_cat.h"
 #include "src/command/command.h"
 #include "src/command/exit_status.h"
+#include "src/command/typed_flags.h"
 #include "src/stele/etcd/advice.h"
 #include "src/stele/etcd/txn_text.h"
+#include "src/stele/history/change_printer.h"
 
 namespace stele::cli {
 namespace {
@@ -16,7 +19,16 @@ absl::Status RunTxn(bool interactive, Session& session, const std::vector<std::s
   }
   if (absl::Status refused = session.Refuse(Format::kTable); !refused.ok()) return refused;
   auto request = ReadTxn(std::cin, interactive ? &std::cout : nullptr);
-  if (!request.ok()) return request.status();
+  if (!request.ok()) {
+    const absl::string_view message = request.status().message();
+    const std::size_t line = message.find(": ");
+    if (line == absl::string_view::npos || IsEtcdctl(session) || history::IsPersonLooking(false)) {
+      return request.status();
+    }
+    return Failure(
+        ExitCodeOf(request.status()),
+        absl::StrCat(message.substr(0, line), "; run this on a terminal to see the line"));
+  }
   auto client = session.client();
   if (!client.ok()) return client.status();
   auto response = (*client)->Txn(*request, session.call_options());

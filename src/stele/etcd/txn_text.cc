@@ -113,12 +113,13 @@ bool SetResult(const std::string& op, Compare& compare) {
 
 // Flags that a request inside a txn does not know make the whole line invalid.
 template <typename Flags>
-absl::StatusOr<Arguments> ParseFlags(std::vector<std::string> words, Flags& flags) {
+absl::StatusOr<Arguments> ParseFlags(const std::string& line, std::vector<std::string> words,
+                                     Flags& flags) {
   FlagSet set;
   flags.Register(set);
   words.erase(words.begin());
   auto arguments = set.Parse(words);
-  if (!arguments.ok()) return InvalidInput("invalid txn request");
+  if (!arguments.ok()) return InvalidInput(absl::StrCat("invalid txn request: ", line));
   return arguments;
 }
 
@@ -126,12 +127,13 @@ template <typename Item, typename Parse>
 absl::Status ReadPart(std::istream& input, std::ostream* prompts, const char* prompt, Parse parse,
                       google::protobuf::RepeatedPtrField<Item>& items) {
   if (prompts != nullptr) *prompts << prompt << std::endl;
-  const absl::string_view part = absl::StripAsciiWhitespace({prompt, std::strcspn(prompt, "(:")});
   while (true) {
     std::string text;
     if (!std::getline(input, text) || input.eof()) {
+      const std::string part(prompt, std::strcspn(prompt, "(:"));
       return InvalidInput(absl::StrCat(
-          "the input ended before the empty line that closes the ", part,
+          "the input ended before the empty line that closes the ",
+          absl::StripAsciiWhitespace(part),
           "; a transaction is compares, success requests and failure requests, each followed by an "
           "empty line"));
     }
@@ -140,11 +142,7 @@ absl::Status ReadPart(std::istream& input, std::ostream* prompts, const char* pr
     const std::string line(TrimSpace(text));
     if (line.empty()) return absl::OkStatus();
     auto item = parse(line);
-    // The line is not repeated, because it may have a secret.
-    if (!item.ok()) {
-      return Failure(ExitCodeOf(item.status()), absl::StrCat(item.status().message(), ", in line ",
-                                                             items.size() + 1, " of the ", part));
-    }
+    if (!item.ok()) return item.status();
     *items.Add() = *std::move(item);
   }
 }
@@ -167,7 +165,7 @@ absl::StatusOr<std::vector<std::string>> SplitWords(const std::string& line) {
       // Half a word must not become a value.
       auto quoted = Unquote(line.substr(at));
       if (!quoted.ok()) {
-        return InvalidInput(absl::StrCat("invalid syntax in the quotes at column ", at + 1));
+        return InvalidInput(absl::StrCat("invalid syntax, from here on: ", line.substr(at)));
       }
       word = quoted->first;
       end = at + quoted->second;
@@ -179,23 +177,24 @@ absl::StatusOr<std::vector<std::string>> SplitWords(const std::string& line) {
 }
 
 absl::StatusOr<Compare> ParseCompare(const std::string& line) {
-  const std::string malformed = "malformed comparison";
+  const std::string malformed = absl::StrCat("malformed comparison: ", line);
   const size_t parenthesis = line.find('(');
   if (parenthesis == std::string::npos) return InvalidInput(malformed);
   const ComparisonParts parts = SplitComparison(line, parenthesis);
   if (!parts.complete) {
-    return InvalidInput(malformed + R"(; write it like value("key") = "text")");
+    return InvalidInput(absl::StrCat(malformed, "; got ", parts.target, "(", Quote(parts.key), ") ",
+                                     parts.op, " ", Quote(parts.value)));
   }
   Compare compare;
   compare.set_key(parts.key);
   const absl::Status target = SetTarget(parts, compare);
   if (absl::IsNotFound(target)) {
-    return InvalidInput(malformed + " (unknown target)");
+    return InvalidInput(absl::StrCat(malformed, " (unknown target ", parts.target, ")"));
   }
   if (!SetResult(parts.op, compare)) {
-    return InvalidInput(malformed + " (unknown operator)");
+    return InvalidInput(absl::StrCat(malformed, " (unknown operator ", parts.op, ")"));
   }
-  if (!target.ok()) return InvalidInput("invalid txn compare request");
+  if (!target.ok()) return InvalidInput(absl::StrCat("invalid txn compare request: ", line));
   return compare;
 }
 
@@ -203,12 +202,12 @@ absl::StatusOr<RequestOp> ParseRequest(const std::string& line) {
   const absl::StatusOr<std::vector<std::string>> split = SplitWords(line);
   if (!split.ok()) return split.status();
   const std::vector<std::string>& words = *split;
-  if (words.size() < 2) return InvalidInput("invalid txn compare request");
+  if (words.size() < 2) return InvalidInput(absl::StrCat("invalid txn compare request: ", line));
   const std::string& command = words[0];
   RequestOp operation;
   if (command == "get") {
     GetFlags flags;
-    auto arguments = ParseFlags(words, flags);
+    auto arguments = ParseFlags(line, words, flags);
     if (!arguments.ok()) return arguments.status();
     auto request = BuildRange(flags, *arguments);
     if (!request.ok()) return request.status();
@@ -217,7 +216,7 @@ absl::StatusOr<RequestOp> ParseRequest(const std::string& line) {
   }
   if (command == "put") {
     PutFlags flags;
-    auto arguments = ParseFlags(words, flags);
+    auto arguments = ParseFlags(line, words, flags);
     if (!arguments.ok()) return arguments.status();
     auto request = BuildPut(flags, *arguments, [] { return std::string(); });
     if (!request.ok()) return request.status();
@@ -226,14 +225,14 @@ absl::StatusOr<RequestOp> ParseRequest(const std::string& line) {
   }
   if (command == "del") {
     DeleteFlags flags;
-    auto arguments = ParseFlags(words, flags);
+    auto arguments = ParseFlags(line, words, flags);
     if (!arguments.ok()) return arguments.status();
     auto request = BuildDelete(flags, *arguments);
     if (!request.ok()) return request.status();
     *operation.mutable_request_delete_range() = *std::move(request);
     return operation;
   }
-  return InvalidInput("invalid txn request");
+  return InvalidInput(absl::StrCat("invalid txn request: ", line));
 }
 
 absl::StatusOr<etcdserverpb::TxnRequest> ReadTxn(std::istream& input, std::ostream* prompts) {

@@ -19,6 +19,7 @@ from bundle_server import BundleServer
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "process"))
 
 import lab_case  # noqa: E402
+from flag_defaults import with_defaults  # noqa: E402
 from lab_case import fleet_lab  # noqa: E402
 
 RAUC_BIN = lab_case.ROOT / "build/rauc/bin"
@@ -199,7 +200,7 @@ class UpdateCase(lab_case.LabCase):
     def start_rollout(self, bundle, version, *flags, code=0):
         url = f"http://{fleet_lab.CALLER_ADDRESS}:{self.server.server_port}/{bundle.name}"
         return self.stele("fleet", "update", "start", f"--bundle={url}", f"--version={version}",
-                          "--soak=0s", *flags, code=code)
+                          *with_defaults(flags, "--soak=0s"), code=code)
 
     def reboot(self, host):
         host.shut_down()

@@ -8,6 +8,7 @@ import sys
 import time
 
 from etcdctl_cluster import PATIENCE_S
+from flag_defaults import with_defaults
 from gateway_client import b64
 from members import MembersTest
 from storages import Directory
@@ -79,7 +80,7 @@ class ArchiveCase(MembersTest):
     def try_enable(self, member, *flags, url=None):
         storage = self.storage or self.use(Directory(self.root))
         return self.ask(member, "backup", "enable", url or storage.url, *storage.flags,
-                        *UNPROTECTED, "--interval=200ms", *flags)
+                        *UNPROTECTED, *with_defaults(flags, "--interval=200ms"))
 
     def enable(self, member, *flags, url=None):
         done = self.try_enable(member, *flags, url=url)

@@ -10,13 +10,14 @@ import sys
 import unittest
 
 from archive_case import ArchiveCase, compact, contents, put, revision_of
+from flag_defaults import with_defaults
 from gateway_client import b64
 
 
 class HistoryTest(ArchiveCase):
     def history(self, member, *words):
-        return self.ask_ok(member, "history", "--limit=0", "--since=1h", "-wjson", "--show-secrets",
-                           *words).stdout
+        return self.ask_ok(member, "history", "-wjson", "--show-secrets",
+                           *with_defaults(words, "--limit=0", "--since=1h")).stdout
 
     def test_every_read_gives_what_it_gave_before_the_compactions(self):
         members = self.bootstrap(3)

@@ -203,8 +203,8 @@ async function elections(client, other) {
 async function besideStele(client) {
   const stele = (...words) => promisify(execFile)(
       process.env.STELE, ['--endpoints', addresses[0], ...words], {timeout: PATIENCE_MS});
-  const locked = await client.lock('shared').do(() => stele('lock', 'shared', 'true'));
-  assert.match(locked.stderr, /the key "shared" looks like a lock/);
+  await assert.rejects(client.lock('shared').do(() => stele('lock', 'shared', 'true')),
+      {code: 1, stderr: /the key "shared" looks like a lock/});
 
   const leaders = [];
   const campaign = (value) =>

@@ -259,7 +259,8 @@ class LeaseTest(ClientTest):
         command = [pathlib.Path(SERVER).with_name("stele"), "--endpoints", self.cluster.clients[0],
                    "lock", "shared", "--nonblock", "true"]
         with self.client.lock("shared"):
-            done = subprocess.run(command, capture_output=True, timeout=PATIENCE_S, check=True)
+            done = subprocess.run(command, capture_output=True, timeout=PATIENCE_S, check=False)
+        self.assertEqual(done.returncode, 1)
         self.assertIn(b'the key "/locks/shared" looks like a lock', done.stderr)
 
 

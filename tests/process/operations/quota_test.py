@@ -107,6 +107,7 @@ class CommandsTest(QuotaCase):
                             ("set --prefix=a --watches=1", "needs --for-user"),
                             ("delete --prefix=a", "no quota")]:
             self.assertIn(text, self.ask(member, "quota", *words.split(), fails=True))
+        self.ask(member, "user", "add", "ci", "--no-password")
         self.assertIn("authentication is off",
                       self.ask(member, "quota", "set", "--for-user=ci", "--writes=60/min"))
         self.assertEqual(self.quotas(member)[0]["limits"]["writes"], 1)

@@ -277,7 +277,8 @@ class ServiceTest(ConsoleCase):
         def shows(health):
             return [each for each in self.api("fleet")["services"] if each.get("health") == health]
 
-        self.assertIn(str(flag), self.eventually(lambda: shows("unhealthy"))[0]["reason"])
+        self.assertEqual(self.eventually(lambda: shows("unhealthy"))[0]["reason"],
+                         "the check failed: its command has exited with an error")
         flag.touch()
         self.assertEqual([each["host"] for each in self.eventually(lambda: shows("healthy"))],
                          ["192.0.2.1"])

@@ -134,6 +134,16 @@ class Transcript:
         self.assertEqual(theirs, ours, f"command: {words} {stdin}")
         return ours
 
+    def same_as_etcdctl(self, *words, **how):
+        """For what stele does in etcdctl's way only under that name."""
+        with tempfile.TemporaryDirectory() as directory:
+            program, self.ours.program = self.ours.program, f"{directory}/etcdctl"
+            os.symlink(os.path.abspath(program), self.ours.program)
+            try:
+                return self.same(*words, **how)
+            finally:
+                self.ours.program = program
+
     def same_error(self, *words):
         """A usage error: same exit code and same first line; stele prints no usage text."""
         theirs = self.theirs.run(words)

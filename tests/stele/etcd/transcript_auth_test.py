@@ -63,20 +63,21 @@ class Auth(Transcript):
         for words in (["user", "add"], ["user", "add", "a", "b"], ["user", "add", ":x"],
                       ["user", "delete"], ["user", "delete", "none"], ["user", "get"],
                       ["user", "get", "none"], ["user", "get", "none", "--detail"],
-                      ["user", "list", "x"], ["user", "passwd"], ["user", "grant-role", "a"],
+                      ["user", "passwd"], ["user", "grant-role", "a"],
                       ["user", "grant-role", "none", "none"], ["user", "revoke-role", "a"],
                       ["user", "revoke-role", "none", "none"], ["role", "add"],
                       ["role", "get"], ["role", "get", "none"], ["role", "delete"],
-                      ["role", "delete", "none"], ["role", "list", "x"],
+                      ["role", "delete", "none"],
                       ["role", "grant-permission", "a", "read"],
                       ["role", "grant-permission", "a", "bad", "k"],
                       ["role", "grant-permission", "none", "read", "k"],
                       ["role", "grant-permission", "a", "read", "k", "--prefix", "--from-key"],
                       ["role", "revoke-permission", "a"],
-                      ["role", "revoke-permission", "none", "k"], ["auth", "enable", "x"],
-                      ["auth", "disable", "x"], ["role", "list", "-w", "table"],
+                      ["role", "revoke-permission", "none", "k"], ["role", "list", "-w", "table"],
                       ["user", "list", "-w", "table"], ["auth", "enable"]):
             self.same(*words)
+        for words in ("user list", "role list", "auth enable", "auth disable"):
+            self.same_as_etcdctl(*words.split(), "x")
 
     def test_who_may(self):
         self.fresh_users()

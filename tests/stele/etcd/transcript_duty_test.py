@@ -25,8 +25,8 @@ class Duties(Transcript):
         for output in ("simple", "json", "protobuf", "table"):
             self.same("alarm", "list", "-w", output)
             self.same("alarm", "disarm", "-w", output)
-        self.same("alarm", "list", "x")
-        self.same("alarm", "disarm", "x")
+        self.same_as_etcdctl("alarm", "list", "x")
+        self.same_as_etcdctl("alarm", "disarm", "x")
         identity = f"http://127.0.0.1:{free_ports(1)[0]}"
         small = [Server(self.program, identity, ["--quota-backend-bytes=1048576"]) for _ in range(2)]
         for server in small:
@@ -64,9 +64,10 @@ class Duties(Transcript):
         same("alarm", "list")
 
     def test_defrag(self):
-        for words in (["defrag"], ["defrag", "--cluster"], ["defrag", "-w", "json"], ["defrag", "x"],
+        for words in (["defrag"], ["defrag", "--cluster"], ["defrag", "-w", "json"],
                       ["defrag", "-w", "table"]):
             self.same(*words)
+        self.same_as_etcdctl("defrag", "x")
 
     def test_hashkv(self):
         self.fresh()

@@ -103,8 +103,8 @@ class Basics(Transcript):
                      b"\nbogus a\n\n\n", b"\nget\n\n\n", b'mod(`k1) > "0"\n\n\n\n',
                      b"\nput q 1\nput q 2\n\n\n", b"\ndel a b c\n\n\n", b"\nget a --order up\n\n\n",
                      b'modified("k1") > "1"\n\n\n\n'):
-            self.same("txn", stdin=text)
-        self.same("txn", "extra")
+            self.same_as_etcdctl("txn", stdin=text)
+        self.same_as_etcdctl("txn", "extra")
         self.same("txn", stdin='\u00a0val( `k2`)\u2003!=\u00a0`\\`\n\nget k2\u00a0\n\n\n'.encode())
         # Where etcdctl says "EOF", stele names the missing part.
         for text in (b"", b"\n", b"\nget x\n\nput q 1"):

@@ -101,7 +101,7 @@ OF_ROOT = {
     "role delete r": "", "user delete u": "", "snapshot save saved": "", "backup now": "",
     "backup enable file://$PWD/archive --interval 1s": "", "backup verify": "",
     "backup disable": "", "compaction 2": "",
-    "member add m --peer-urls https://": "URL", "member remove 1": "not found",
+    "member add m --learner --peer-urls https://": "URL", "member remove 1": "not found",
     "member update 1 --peer-urls https://127.0.0.1:1": "not found", "member promote 1": "not found",
     "move-leader 1": "transferee", "downgrade validate 1.0": "version|downgrade",
     "downgrade enable 1.0": "version|downgrade", "downgrade cancel": "downgrade",
@@ -204,10 +204,10 @@ class EveryCommandTest(TeamCase):
                 script = "set -o pipefail;" + self.script(LIMITED[case])
                 code, screen = self.on_terminal(files, script, NO_COLOR="1")
                 self.assertNotEqual(code, 0, screen)
-                self.advised(screen)
+                self.advised(screen, files.name)
                 done = self.shell(files, script)
                 if case == "rollout status":  # only its records name the replicas' prefixes
-                    self.advised(done.stderr)
+                    self.advised(done.stderr, files.name)
                     done = self.shell(files, script)
                 self.assertEqual(done.returncode, 0, screen + done.stderr)
                 self.stele("get", "/search/password", files=files, code=1)

@@ -194,7 +194,7 @@ class SharedClusterTest(TeamCase):
         self.assertNotIn("hidden", undone.stdout)
         writer = self.user("writer", "write --prefix /w/")
         self.stele("user", "grant-role", "shop", "writer")
-        self.advised(self.stele("export", "--prefix=/w/", files=writer, code=1))
+        self.advised(self.stele("export", "--prefix=/w/", files=writer, code=1), "writer")
         self.stele("export", "--prefix=/w/", files=self.shop, code=1)
         self.run_ok("stele put /w/a 1 && stele export --prefix /w/", writer)
 
@@ -203,7 +203,7 @@ class SharedClusterTest(TeamCase):
         for command, hint in [("--version", "stele version"), ("ls", "--keys-only"),
                               ("lease grant 10s", "whole seconds"), ("put a b c", "in quotes")]:
             self.assertIn(hint, self.on_terminal(None, "stele " + command)[1])
-        warning = self.stele("member", "add", "m", "--peer-urls=http://127.0.0.1:1")
+        warning = self.stele("member", "add", "m", "--learner", "--peer-urls=http://127.0.0.1:1")
         self.assertIn("member invite", warning)
         self.run_ok(re.search("`(.*?)`", warning)[1], self.first.root_files)
         self.assertEqual(len(self.listed()), 1)

@@ -3,6 +3,7 @@
 import os
 import pathlib
 import pty
+import re
 import select
 import subprocess
 import sys
@@ -86,10 +87,14 @@ class TeamCase(SecureTest):
                 break
         return process.wait(PATIENCE_S), screen.decode().replace("\r\n", "\n")
 
-    def advised(self, refusal):
-        """Runs, as root and as printed, the commands with which a refusal ends."""
-        self.assertIn("run as root:\n", refusal)
-        done = self.shell(None, refusal.split("run as root:\n")[1])
+    def advised(self, refusal, user):
+        """Runs the commands of a refusal as root, for a new role of the user."""
+        commands = re.findall(r"stele role grant-permission ROLE .*", refusal)
+        self.assertTrue(commands, refusal)
+        role = f"advised-{next(self.names)}"
+        self.stele("role", "add", role)
+        self.stele("user", "grant-role", user, role)
+        done = self.shell(None, " && ".join(commands).replace(" ROLE ", f" {role} "))
         self.assertEqual(done.returncode, 0, refusal + done.stderr)
 
 
