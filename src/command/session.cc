@@ -137,6 +137,16 @@ absl::Status GlobalFlags::Check() const {
   if (!ChosenOutputRelease()) {
     return Failure(kExitBadArguments, "STELE_ETCDCTL_OUTPUT must be 3.4, 3.5, 3.6 or 3.7");
   }
+  // Other errors would repeat these.
+  if (absl::StrContains(cacert + cert + key, "-----BEGIN")) {
+    return Failure(kExitBadArguments,
+                   "--cacert, --cert and --key take the paths of files, and not their content");
+  }
+  for (const std::string& endpoint : endpoints) {
+    if (absl::StrContains(endpoint, '@') && !endpoint.starts_with("unix")) {
+      return Failure(kExitBadArguments, "an endpoint takes no user or password; give --user");
+    }
+  }
   if (cert.empty() != key.empty()) {
     return Failure(kExitBadArguments, cert.empty() ? "--key must be given with --cert"
                                                    : "--cert must be given with --key");

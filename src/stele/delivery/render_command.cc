@@ -27,6 +27,7 @@
 #include "src/stele/delivery/replica.h"
 #include "src/stele/delivery/stale_files.h"
 #include "src/stele/delivery/suspects.h"
+#include "src/stele/history/change_printer.h"
 #include "src/stele/supervisor/credentials.h"
 #include "src/stele/supervisor/health_monitor.h"
 #include "src/stele/supervisor/process_tree.h"
@@ -138,7 +139,7 @@ void Follow(Renderer& renderer, Replica& replica, const Reread& reread, const te
                                  : Condition{Health::kFailing, supervisor::PublicReasonOf(status)};
       if (condition.health == Health::kFailing &&
           std::exchange(complaint, condition.details) != condition.details && !complaint.empty()) {
-        Log(complaint);
+        Log(renderer.shows_output() ? complaint : condition.reason);
       }
       newer = replica.Step(condition);
       stale_mark.Want(!status.ok() || replica.is_behind());
@@ -165,6 +166,8 @@ class RenderCommand {
     timing_.Register(flags);
     flags.Add("in-place", &is_in_place_,
               "Overwrite the files instead of replacing them, for files that a container mounts");
+    flags.Add("show-secrets", &hooks_.shows_output,
+              "Log the output of failed checks and reloads, also without a terminal");
     flags.Add("crlf", &has_crlf_, "End the lines of the templates with CR LF instead of LF");
     flags.Add("mode", &mode_, "The files' mode, such as 644; by default their present one, or 600");
     flags.Add("domain", &domain_, "DNS domain of the services");
@@ -190,7 +193,9 @@ class RenderCommand {
       options.AddServices(domain_, target.source.services());
       STELE_TRY(CheckPrefix(target.source));
     }
-    Renderer renderer(std::move(targets), hooks_);
+    Hooks hooks = hooks_;
+    hooks.shows_output = history::IsPersonLooking(hooks.shows_output);
+    Renderer renderer(std::move(targets), hooks);
     const Wakeups wakeups;
     Replica replica(caller, options, wakeups, files);
     STELE_TRY_ASSIGN(Snapshot first, replica.Start());

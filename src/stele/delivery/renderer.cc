@@ -99,10 +99,11 @@ absl::Status Renderer::RunHooks(const std::string& flag, const text::Strings& co
     for (std::size_t i = 0; i < files.size(); ++i) {
       absl::StrReplaceAll({{files[i], targets_[i].file.path().string()}, {"\n", "; "}}, &message);
     }
+    if (!hooks_.shows_output && absl::IsUnknown(status)) message = kHiddenOutput;
     return supervisor::WithPublicReason(
         {flag == "--check" ? absl::StatusCode::kFailedPrecondition : absl::StatusCode::kUnknown,
          absl::StrCat(flag, " failed: ", text::Printable(message))},
-        flag + " failed; the log of `stele render` has its output");
+        flag + " failed; see the log of `stele render`");
   }
   return absl::OkStatus();
 }

@@ -15,11 +15,15 @@ struct Target {
   OutputFile file;
 };
 
+inline constexpr char kHiddenOutput[] =
+    "its output may have values, so only --show-secrets logs it";
+
 struct Hooks {
   // Each runs in turn, up to the first failure.
   text::Strings checks;
   text::Strings reloads;
   absl::Duration timeout = absl::Seconds(30);
+  bool shows_output = false;  // in errors; it may quote the files
 };
 
 // Whether a delivery has failed at its check, so that the files are as they were.
@@ -41,6 +45,7 @@ class Renderer {
   std::vector<Template> Exchange(std::vector<Template> templates);
   // Whether a symbolic link now leads to another file than at the last delivery.
   bool HasMoved() const;
+  bool shows_output() const { return hooks_.shows_output; }
 
  private:
   absl::Status RunHooks(const std::string& flag, const text::Strings& commands,

@@ -18,7 +18,8 @@ absl::Status RunTxn(bool interactive, Session& session, const std::vector<std::s
     return Failure(kExitBadArguments, "txn command does not accept argument");
   }
   if (absl::Status refused = session.Refuse(Format::kTable); !refused.ok()) return refused;
-  auto request = ReadTxn(std::cin, interactive ? &std::cout : nullptr);
+  auto request = ReadTxn(std::cin, interactive ? &std::cout : nullptr,
+                         IsEtcdctl(session) ? Surplus::kIgnored : Surplus::kRefused);
   if (!request.ok()) {
     const absl::string_view message = request.status().message();
     const std::size_t line = message.find(": ");

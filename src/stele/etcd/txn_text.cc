@@ -32,6 +32,7 @@ struct ComparisonParts {
   std::string op;
   std::string value;
   bool complete = false;
+  bool has_surplus = false;
 };
 
 // Takes a string in double quotes or backquotes from `rest`, as Go's Sscanf does for %q.
@@ -64,6 +65,7 @@ ComparisonParts SplitComparison(const std::string& line, size_t parenthesis) {
     rest.remove_prefix(1);
   }
   parts.complete = TakeQuoted(&rest, &parts.value);
+  parts.has_surplus = !TrimSpace(rest).empty();
   return parts;
 }
 
@@ -114,18 +116,22 @@ bool SetResult(const std::string& op, Compare& compare) {
 // Flags that a request inside a txn does not know make the whole line invalid.
 template <typename Flags>
 absl::StatusOr<Arguments> ParseFlags(const std::string& line, std::vector<std::string> words,
-                                     Flags& flags) {
+                                     Flags& flags, Surplus surplus) {
   FlagSet set;
   flags.Register(set);
   words.erase(words.begin());
   auto arguments = set.Parse(words);
   if (!arguments.ok()) return InvalidInput(absl::StrCat("invalid txn request: ", line));
+  if (arguments->size() > 2 && surplus == Surplus::kRefused) {
+    return InvalidInput(
+        absl::StrCat("a request has too many words, so put text with spaces in quotes: ", line));
+  }
   return arguments;
 }
 
 template <typename Item, typename Parse>
 absl::Status ReadPart(std::istream& input, std::ostream* prompts, const char* prompt, Parse parse,
-                      google::protobuf::RepeatedPtrField<Item>& items) {
+                      Surplus surplus, google::protobuf::RepeatedPtrField<Item>& items) {
   if (prompts != nullptr) *prompts << prompt << std::endl;
   while (true) {
     std::string text;
@@ -141,7 +147,7 @@ absl::Status ReadPart(std::istream& input, std::ostream* prompts, const char* pr
     if (text.starts_with("\xef\xbb\xbf")) text.erase(0, 3);
     const std::string line(TrimSpace(text));
     if (line.empty()) return absl::OkStatus();
-    auto item = parse(line);
+    auto item = parse(line, surplus);
     if (!item.ok()) return item.status();
     *items.Add() = *std::move(item);
   }
@@ -176,7 +182,7 @@ absl::StatusOr<std::vector<std::string>> SplitWords(const std::string& line) {
   return words;
 }
 
-absl::StatusOr<Compare> ParseCompare(const std::string& line) {
+absl::StatusOr<Compare> ParseCompare(const std::string& line, Surplus surplus) {
   const std::string malformed = absl::StrCat("malformed comparison: ", line);
   const size_t parenthesis = line.find('(');
   if (parenthesis == std::string::npos) return InvalidInput(malformed);
@@ -184,6 +190,10 @@ absl::StatusOr<Compare> ParseCompare(const std::string& line) {
   if (!parts.complete) {
     return InvalidInput(absl::StrCat(malformed, "; got ", parts.target, "(", Quote(parts.key), ") ",
                                      parts.op, " ", Quote(parts.value)));
+  }
+  if (parts.has_surplus && surplus == Surplus::kRefused) {
+    return InvalidInput(
+        absl::StrCat("a line takes one comparison, and all lines must hold: ", line));
   }
   Compare compare;
   compare.set_key(parts.key);
@@ -198,7 +208,7 @@ absl::StatusOr<Compare> ParseCompare(const std::string& line) {
   return compare;
 }
 
-absl::StatusOr<RequestOp> ParseRequest(const std::string& line) {
+absl::StatusOr<RequestOp> ParseRequest(const std::string& line, Surplus surplus) {
   const absl::StatusOr<std::vector<std::string>> split = SplitWords(line);
   if (!split.ok()) return split.status();
   const std::vector<std::string>& words = *split;
@@ -207,7 +217,7 @@ absl::StatusOr<RequestOp> ParseRequest(const std::string& line) {
   RequestOp operation;
   if (command == "get") {
     GetFlags flags;
-    auto arguments = ParseFlags(line, words, flags);
+    auto arguments = ParseFlags(line, words, flags, surplus);
     if (!arguments.ok()) return arguments.status();
     auto request = BuildRange(flags, *arguments);
     if (!request.ok()) return request.status();
@@ -216,7 +226,7 @@ absl::StatusOr<RequestOp> ParseRequest(const std::string& line) {
   }
   if (command == "put") {
     PutFlags flags;
-    auto arguments = ParseFlags(line, words, flags);
+    auto arguments = ParseFlags(line, words, flags, surplus);
     if (!arguments.ok()) return arguments.status();
     auto request = BuildPut(flags, *arguments, [] { return std::string(); });
     if (!request.ok()) return request.status();
@@ -225,7 +235,7 @@ absl::StatusOr<RequestOp> ParseRequest(const std::string& line) {
   }
   if (command == "del") {
     DeleteFlags flags;
-    auto arguments = ParseFlags(line, words, flags);
+    auto arguments = ParseFlags(line, words, flags, surplus);
     if (!arguments.ok()) return arguments.status();
     auto request = BuildDelete(flags, *arguments);
     if (!request.ok()) return request.status();
@@ -235,16 +245,25 @@ absl::StatusOr<RequestOp> ParseRequest(const std::string& line) {
   return InvalidInput(absl::StrCat("invalid txn request: ", line));
 }
 
-absl::StatusOr<etcdserverpb::TxnRequest> ReadTxn(std::istream& input, std::ostream* prompts) {
+absl::StatusOr<etcdserverpb::TxnRequest> ReadTxn(std::istream& input, std::ostream* prompts,
+                                                 Surplus surplus) {
   etcdserverpb::TxnRequest txn;
-  absl::Status part = ReadPart(input, prompts, "compares:", ParseCompare, *txn.mutable_compare());
+  absl::Status part =
+      ReadPart(input, prompts, "compares:", ParseCompare, surplus, *txn.mutable_compare());
   if (!part.ok()) return part;
-  part = ReadPart(input, prompts, "success requests (get, put, del):", ParseRequest,
+  part = ReadPart(input, prompts, "success requests (get, put, del):", ParseRequest, surplus,
                   *txn.mutable_success());
   if (!part.ok()) return part;
-  part = ReadPart(input, prompts, "failure requests (get, put, del):", ParseRequest,
+  part = ReadPart(input, prompts, "failure requests (get, put, del):", ParseRequest, surplus,
                   *txn.mutable_failure());
   if (!part.ok()) return part;
+  // Only what has arrived counts, because the writer may keep the input open.
+  for (char next = 0; surplus == Surplus::kRefused && input.readsome(&next, 1) == 1;) {
+    if (!absl::ascii_isspace(static_cast<unsigned char>(next))) {
+      return InvalidInput(
+          "the input goes on after the failure requests; look for an empty line too many");
+    }
+  }
   return txn;
 }
 

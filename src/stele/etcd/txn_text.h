@@ -4,6 +4,7 @@
 // Errors carry their exit code (exit_status.h).
 #pragma once
 
+#include <cstdint>
 #include <iosfwd>
 #include <string>
 #include <vector>
@@ -13,16 +14,22 @@
 
 namespace stele::cli {
 
+// etcdctl ignores what follows a complete comparison, request or transaction.
+enum class Surplus : std::uint8_t { kIgnored, kRefused };
+
 // `mod("key") > "12"`, `value("key") = "text"`; see `stele help txn`.
-absl::StatusOr<etcdserverpb::Compare> ParseCompare(const std::string& line);
+absl::StatusOr<etcdserverpb::Compare> ParseCompare(const std::string& line,
+                                                   Surplus surplus = Surplus::kIgnored);
 
 // `put key "a value" --lease=1a`, `get key --prefix`, `del key`.
-absl::StatusOr<etcdserverpb::RequestOp> ParseRequest(const std::string& line);
+absl::StatusOr<etcdserverpb::RequestOp> ParseRequest(const std::string& line,
+                                                     Surplus surplus = Surplus::kIgnored);
 
 // The words of a line: bare, 'single' or "double" quoted with escapes; those must be right.
 absl::StatusOr<std::vector<std::string>> SplitWords(const std::string& line);
 
 // Reads all three parts. With `prompts`, each is announced there first.
-absl::StatusOr<etcdserverpb::TxnRequest> ReadTxn(std::istream& input, std::ostream* prompts);
+absl::StatusOr<etcdserverpb::TxnRequest> ReadTxn(std::istream& input, std::ostream* prompts,
+                                                 Surplus surplus = Surplus::kIgnored);
 
 }  // namespace stele::cli

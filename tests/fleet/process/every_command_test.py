@@ -115,7 +115,8 @@ class EveryCommandTest(VolumeCase):
     def check_jobs(self):
         self.check("fleet run", "web", f"--image={fleet_lab.IMAGE}", "--update-monitor=0s",
                    f"--env=DB_PASSWORD={SECRET}", "--env=COLOUR=red", name="web", result="created",
-                   version=1, revision=int, spec={"container": {"environment": {"COLOUR": "red"}}})
+                   version=1, revision=int,
+                   spec={"container": {"environment": {"COLOUR": "********"}}})
         self.check("fleet ps", jobs=[{"name": "web", "ready": 1}, {"name": "other"}])
         self.wait_for_log("web", "hello")
         self.check("fleet logs", "web", instance=self.instances("web")[0]["id"], line=str)

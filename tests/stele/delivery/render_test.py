@@ -75,8 +75,9 @@ class RenderTest(RenderCase):
         self.assertIn('no key "b"', self.stele(*once, self.template("{{key b}}"), code=1))
         self.assertIn("is empty", self.stele(*once, self.template(""), code=3))
         good = self.template("{{key a}}")
-        self.assertIn("--check failed: no", self.stele(*once, good, "--check", "echo no >&2; false",
-                                                       code=1))
+        failing = [*once, good, "--check", "echo hunter2 >&2; false"]
+        self.assertNotIn("hunter2", self.stele(*failing, code=1))
+        self.assertIn("--check failed: hunter2", self.stele(*failing, "--show-secrets", code=1))
         self.stele(*once, good.removesuffix(".out"), code=128)
         self.stele(*once, f"{self.directory}/t:{self.directory}", code=3)
         self.assertEqual(self.stele(*once, good, "--dry-run"), "$(touch hit)")

@@ -214,7 +214,7 @@ class RolloutTest(DeliveryCase):
         (self.directory / "t").write_text("{{key pool}}")
         for name in "ab":
             self.follow("render", *FAST, f"t:{name}", '--check=! grep typo "$1" >&2',
-                        f"--program-check=! grep crash {name} >&2",
+                        f"--program-check=! grep crash {name} >&2", "--show-secrets",
                         f'--reload=echo {name} $(cat "$1") >>starts')
         self.wait_for_replicas(2)
         self.assertIn("--check failed", self.apply("typo", code=1))

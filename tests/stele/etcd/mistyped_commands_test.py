@@ -77,6 +77,21 @@ class EffectsTest(unittest.TestCase):
             self.assertIn(cause, done.stderr)
         self.assertEqual(run(f"{self.endpoints} get k").stdout, "")
 
+    def test_no_part_of_a_transaction_is_ignored(self):
+        for text in ("\nput k a b\n\n\n", 'mod("k") = "0" && mod("l") > "0"\n\nput k a\n\n\n',
+                     "\nput k a\n\n\nput l b\n"):
+            done = run(f"{self.endpoints} txn", input=text, stderr=subprocess.PIPE)
+            self.assertEqual(done.returncode, 3, text)
+        self.assertEqual(run(f"{self.endpoints} get k").stdout, "")
+        done = run(f"{self.endpoints} txn", input="\nput k 'a b'\n\n\n \n")
+        self.assertEqual(done.returncode, 0)
+
+    def test_credentials_in_the_wrong_flag_are_not_repeated(self):
+        for flags in ("--cert=c --key=-----BEGIN-----hunter2", "--endpoints=https://u:hunter2@h:1"):
+            done = run(f"{flags} get k")
+            self.assertEqual(done.returncode, 128)
+            self.assertNotIn("hunter2", done.stderr)
+
     def test_etcdctl_keeps_its_habits(self):
         with tempfile.TemporaryDirectory() as directory:
             os.symlink(os.path.abspath(STELE), f"{directory}/etcdctl")

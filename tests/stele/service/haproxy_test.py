@@ -10,6 +10,7 @@ from command_case import b64
 from etcdctl_cluster import free_ports
 from haproxy import HAPROXY, start_haproxy
 from service_case import RECORDS, ServiceCase, example_with, main
+from waiting import eventually
 
 
 @unittest.skipUnless(HAPROXY.exists(), "run tools/references/unpack_engine")
@@ -58,6 +59,8 @@ class HaproxyTest(ServiceCase):
         self.stele("del", f"{RECORDS}web/127-100-100-100-8000")
         del weights["127.100.100.100:8000"]
         self.expect(weights)
+        self.stele("del", "--prefix", f"{RECORDS}web/")
+        eventually(lambda: not self.in_rotation(), "HAProxy keeps the last instances", 20)
 
 
 if __name__ == "__main__":
