@@ -227,8 +227,9 @@ class Forwarder::Write final : public RoutedRequest {
     const bool is_promoted = storage::ServesAlone(view->follow().plan());
     deps_.source->Call(*std::move(call),
                        [self = Shared(this), is_promoted](absl::StatusOr<std::string> bytes) {
-                         if (IsResponseTooLarge(bytes.status()))
+                         if (IsResponseTooLarge(bytes.status())) {
                            return self->Fail(TooLargeError(bytes.status()));
+                         }
                          if (!bytes.ok()) return self->OnSourceError(bytes.status(), false);
                          self->OnResponse(*bytes, is_promoted);
                        });
