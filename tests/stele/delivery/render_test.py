@@ -392,7 +392,7 @@ class NginxTest(RenderCase):
                 f"--check={NGINX} -p {self.directory} -e stderr -t -c nginx.conf"]
         self.stele(*once)
         self.put_all(port="127.0.0.1:8o")
-        self.assertIn("invalid port", self.stele(*once, code=1))
+        self.assertIn("invalid port", self.stele(*once, "--show-secrets", code=1))
 
     def start_proxy(self, template=NGINX_TEMPLATE):
         """Starts nginx and a client of it. Returns nginx. A backend must be registered."""
@@ -402,7 +402,7 @@ class NginxTest(RenderCase):
         nginx = f"{NGINX} -p {self.directory} -e stderr"
         self.render = self.follow(
             "render", "--prefix", "/c/", self.template(template), "--check", f'{nginx} -t -c "$1"',
-            "--reload", f'test ! -s nginx.pid || {nginx} -s reload -c "$1"')
+            "--reload", f'test ! -s nginx.pid || {nginx} -s reload -c "$1"', "--show-secrets")
         self.wait_for("# end", "t.out")
         user = "user root;" if os.geteuid() == 0 else ""
         server = subprocess.Popen(
