@@ -14,7 +14,7 @@
 namespace stele::archive {
 namespace {
 
-absl::Status UploadsNothing(const char* reason) {
+absl::Status UploadsNothing(const std::string& reason) {
   return absl::FailedPreconditionError(
       absl::StrCat("this cluster uploads nothing, because ", reason,
                    ". If it is production, run `stele backup enable URL --take-over`; otherwise "
@@ -86,7 +86,11 @@ bool Applicant::TakesOver() const {
 
 absl::Status Applicant::CheckRecord() const {
   if (TakesOver() || progress.url() != config.url()) return absl::OkStatus();
-  if (IsRestored()) return UploadsNothing("it was restored, or started with --force-new-cluster");
+  if (IsRestored()) {
+    return UploadsNothing(
+        absl::StrCat("it was restored, or started with --force-new-cluster; its former archive ",
+                     progress.archive_id(), " may have writes that it lacks"));
+  }
   switch (progress.stop()) {
     case stelepb::BackupProgress::NONE:
       return absl::OkStatus();

@@ -467,6 +467,7 @@ class LineTest(LineageCase):
         (self.root / "behind").rename(member.data_dir)
         for flags in ["--force-new-cluster"], []:
             put(member.start(*flags).ready(), "other", "x")
+            self.await_problem(member, f"{former} may have writes")
             self.assert_fails(self.try_enable(member, "--take-over"), f"--archive-id {former}")
             member.stop()
         self.take_over(member.start(), "--yes")
