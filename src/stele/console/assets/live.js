@@ -1,7 +1,7 @@
 // Keeps a view up to date by polling. A watch would make the server send every change under a
 // prefix, however busy it is; a poll costs the same whatever the clients do.
 import {call, spent} from './api.js';
-import {pagePart, redraw} from './dom.js';
+import {el, pagePart, redraw} from './dom.js';
 import {span, time} from './format.js';
 import {errorNotice, loading} from './widgets.js';
 
@@ -33,7 +33,7 @@ function showState() {
   button.textContent = isFailing ? 'Retrying' : seconds > 5 ? `Every ${span(seconds)}` : 'Live';
   const since = Math.min(...old.map((state) => state.readAt));
   redraw(pagePart('#stale'), since, () =>
-    old.length > 0 && `This page is not up to date. It shows the state of ${time(since)}.`);
+    old.length > 0 && el('p.notice.bad', `This page is not up to date. It shows the state of ${time(since)}.`));
 }
 
 // A call that hangs reports nothing, so the clock must tell.
