@@ -7,6 +7,7 @@
 #include "absl/strings/str_replace.h"
 #include "src/base/api_version.h"
 #include "src/base/version.h"
+#include "src/command/typed_flags.h"
 #include "src/stele/etcd/completion.h"
 
 namespace stele::cli {
@@ -53,8 +54,7 @@ absl::Status PrintCompletion(const Session& session, CompletionScript script,
   global_flags.Register(global);
   bool help = false;
   global.Add("help", &help, "");
-  const std::string name =
-      &session.behavior() == &server::kUnderEtcdName ? session.program_name() : "stele";
+  const std::string name = IsEtcdctl(session) ? session.program_name() : "stele";
   Session::Write(absl::StrReplaceAll(
       script(entries, FlagWords(global)),
       {{" stele", " " + name}, {"(stele", "(" + name}, {"_stele", "_" + name}}));

@@ -16,6 +16,7 @@
 #include "src/command/progress.h"
 #include "src/command/result.h"
 #include "src/command/runner.h"
+#include "src/command/typed_flags.h"
 #include "src/stele/offline/restore_archive.h"
 #include "src/stele/offline/snapshot_download.h"
 #include "src/stele/offline/snapshot_file.h"
@@ -39,9 +40,8 @@ absl::Status SaveFromServer(Session& session, const std::string& path, std::stri
   }
   auto client = session.client();
   if (!client.ok()) return client.status();
-  const auto format = &session.behavior() == &server::kUnderEtcdName
-                          ? client::SnapshotFormat::kEtcd
-                          : client::SnapshotFormat::kStele;
+  const auto format =
+      IsEtcdctl(session) ? client::SnapshotFormat::kEtcd : client::SnapshotFormat::kStele;
   const absl::Status saved = DownloadSnapshot(**client, format, path, version);
   return absl::IsUnavailable(saved) ? CallFailure(session, saved) : saved;
 }
@@ -284,7 +284,7 @@ Runner PrepareRestore(FlagSet& set) {
     }
     const char* const id = std::getenv("HELM_RESTORE_ID");  // NOLINT(concurrency-mt-unsafe)
     flags->chart_id = id == nullptr ? "" : id;
-    flags->raises_files = &session.behavior() != &server::kUnderEtcdName;
+    flags->raises_files = !IsEtcdctl(session);
     return flags->chart_id.empty() ? Restore(*flags, arguments) : RestoreOnce(*flags, arguments);
   };
 }
