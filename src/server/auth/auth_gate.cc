@@ -118,6 +118,7 @@ AuthGate::Verdict AuthGate::Identify(Call& call, const storage::ReadView& view) 
       if (!claims) return {storage::InvalidAuthTokenError()};
       caller->set_user(claims->user);
       caller->set_auth_revision(claims->auth_revision);
+      call.set_token_expiry(claims->expiry);
     } else {
       const std::optional<ParsedToken> parsed = ParseToken(*token);
       std::optional<std::string> user;

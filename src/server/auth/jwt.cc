@@ -144,14 +144,14 @@ std::optional<TokenClaims> Jwt::Verify(std::string_view token) const {
     const std::lock_guard lock(mutex_);
     const auto found = known_.find(name);
     if (found != known_.end()) {
-      if (now >= found->second.begins_at && now < found->second.ends_at)
+      if (now >= found->second.begins_at && now < found->second.claims.expiry)
         return found->second.claims;
       known_.erase(found);
       return std::nullopt;
     }
   }
   std::optional<Known> known = Look(token);
-  if (!known || now < known->begins_at || now >= known->ends_at) return std::nullopt;
+  if (!known || now < known->begins_at || now >= known->claims.expiry) return std::nullopt;
   const std::lock_guard lock(mutex_);
   if (known_.size() >= kKnownMax) known_.clear();
   return (known_[name] = *std::move(known)).claims;
@@ -181,7 +181,7 @@ std::optional<Jwt::Known> Jwt::Look(std::string_view token) const {
   known.claims.user = body["username"].get<std::string>();
   known.claims.auth_revision = static_cast<std::uint64_t>(*revision);
   known.begins_at = *not_before;
-  known.ends_at = absl::FromUnixSeconds(*exp);
+  known.claims.expiry = absl::FromUnixSeconds(*exp);
   if (known.claims.user.empty()) return std::nullopt;
   return known;
 }

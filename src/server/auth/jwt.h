@@ -49,7 +49,6 @@ class Jwt final : public TokenSigner {
   struct Known {
     TokenClaims claims;
     absl::Time begins_at;
-    absl::Time ends_at;
   };
   std::optional<Known> Look(std::string_view token) const;
 

@@ -7,12 +7,14 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 
 namespace stele::server {
 
 struct TokenClaims {
   std::string user;
   std::uint64_t auth_revision = 0;
+  absl::Time expiry = absl::InfiniteFuture();  // by the wall clock; Sign ignores it
 };
 
 class TokenSigner {

@@ -126,10 +126,20 @@ class Call {
     const std::lock_guard lock(caller_mutex_);
     return caller_;
   }
+  // When the caller's token expires however much it is used, by the wall clock.
+  void set_token_expiry(absl::Time expiry) {
+    const std::lock_guard lock(caller_mutex_);
+    token_expiry_ = expiry;
+  }
+  absl::Time token_expiry() const {
+    const std::lock_guard lock(caller_mutex_);
+    return token_expiry_;
+  }
 
  private:
   mutable std::mutex caller_mutex_;
-  CallerPtr caller_;  // guarded by caller_mutex_
+  CallerPtr caller_;                                  // guarded by caller_mutex_
+  absl::Time token_expiry_ = absl::InfiniteFuture();  // guarded by caller_mutex_
 };
 
 // The server side of one call. Made by the method's factory when headers arrive; destroyed after

@@ -14,7 +14,9 @@ namespace {
 // Stands where a client's call would.
 class ListenerCall final : public Call {
  public:
-  explicit ListenerCall(WatchListener listener) : listener_(std::move(listener)) {}
+  explicit ListenerCall(WatchListener listener) : listener_(std::move(listener)) {
+    if (listener_.reader != nullptr) set_token_expiry(listener_.reader->token_expiry());
+  }
 
   std::optional<std::string> Metadata(std::string_view name) const override {
     return listener_.reader == nullptr ? std::nullopt : listener_.reader->Metadata(name);

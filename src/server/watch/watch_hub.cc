@@ -8,6 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
+#include "absl/time/clock.h"
 #include "src/raft/check.h"
 #include "src/server/runtime/mutation.h"
 #include "src/server/watch/fan_out.h"
@@ -153,6 +154,7 @@ void WatchHub::EndAllStreams(absl::Status status) {
 
 bool WatchHub::RunOnce() {
   ++pass_;
+  EndExpiredStreams();
   const bool had_inputs = HandleInputs();
   if (next_input_ == inputs_.size() && !table_.HasStreams()) inbox_->NobodyListens();
   const bool told_progress = TellProgress();
@@ -181,6 +183,9 @@ absl::Duration WatchHub::IdleTime() {
   absl::Duration idle = absl::InfiniteDuration();
   if (!progress_due_.empty()) {
     idle = std::max(absl::ZeroDuration(), progress_due_.begin()->first - surroundings_.now());
+  }
+  if (!expiries_.empty()) {
+    idle = std::clamp(expiries_.begin()->first - surroundings_.now(), absl::ZeroDuration(), idle);
   }
   if (const std::shared_ptr<KeptViews> kept = kept_views_.lock()) {
     idle = std::clamp(kept->next_expiry() - surroundings_.now(), absl::ZeroDuration(), idle);
@@ -303,6 +308,7 @@ void WatchHub::Handle(CreateAsked& asked) {
   if (watcher->progress_notify && stream->progress_at == absl::InfiniteFuture()) {
     ArmProgress(stream, surroundings_.now());
   }
+  ArmExpiry(stream);
   // As in etcd, the metrics count the watcher before its client learns that it was created.
   const WatchId id = watcher->id;
   table_.AddWatcher(std::move(watcher));
@@ -374,6 +380,19 @@ void WatchHub::Handle(LeaderKnown& leader) {
 void WatchHub::Handle(AllStreamsEnded& ended) {
   ended_ = ended.status;
   for (WatchStream* stream : table_.Streams()) EndStream(stream, ended_);
+}
+
+void WatchHub::ArmExpiry(WatchStream* stream) {
+  const absl::Time expiry = stream->call->token_expiry();
+  if (expiry == absl::InfiniteFuture() || stream->expires_at != absl::InfiniteFuture()) return;
+  stream->expires_at = surroundings_.now() + (expiry - absl::Now());
+  expiries_.emplace(stream->expires_at, stream->id);
+}
+
+void WatchHub::EndExpiredStreams() {
+  while (!expiries_.empty() && expiries_.begin()->first <= surroundings_.now()) {
+    EndStream(table_.FindStream(expiries_.begin()->second), absl::UnavailableError(kLoggedOutText));
+  }
 }
 
 bool WatchHub::IsLoggedOut(const WatchStream& stream, const Call::CallerPtr& caller) const {
@@ -452,6 +471,7 @@ void WatchHub::EndDoneStreams() {
 void WatchHub::EndStream(WatchStream* stream, const absl::Status& status) {
   stream->call->Finish(status);
   progress_due_.erase({stream->progress_at, stream->id});
+  expiries_.erase({stream->expires_at, stream->id});
   table_.RemoveStream(stream);
 }
 

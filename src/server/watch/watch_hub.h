@@ -172,6 +172,8 @@ class WatchHub : public Pump {
   void Handle(LeaderKnown& leader);
   void Handle(AllStreamsEnded& ended);
   void Handle(AuthChanged& changed);
+  void ArmExpiry(WatchStream* stream);
+  void EndExpiredStreams();
   bool IsLoggedOut(const WatchStream& stream, const Call::CallerPtr& caller) const;
   void Handle(TableAsked& asked) { asked.read(table_, published_revision_); }
 
@@ -244,6 +246,7 @@ class WatchHub : public Pump {
   bool leader_known_ = true;
   absl::Status ended_;  // not ok after EndAllStreams
   absl::btree_set<std::pair<absl::Time, WatchStreamId>> progress_due_;
+  absl::btree_set<std::pair<absl::Time, WatchStreamId>> expiries_;
   std::vector<WatchStreamId> done_;  // half closed, and without a watch
   // Nobody could be fed because the view was older than the cursors.
   bool view_was_stale_ = false;

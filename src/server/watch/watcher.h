@@ -111,6 +111,8 @@ struct WatchStream {
 
   // When progress is due next; infinite while no watcher wants it.
   absl::Time progress_at = absl::InfiniteFuture();
+  // When the stream ends with its token, by the hub's clock.
+  absl::Time expires_at = absl::InfiniteFuture();
 };
 
 }  // namespace stele::server

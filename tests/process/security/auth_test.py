@@ -173,6 +173,23 @@ class AuthTest(unittest.TestCase):
         user.metadata = (("token", user.metadata[0][1][:-6] + "AAAAAA"),)
         self.assertEqual(failure_of(lambda: user.put(b"a")), INVALID_TOKEN)
 
+    def test_streams_of_values_end_with_their_jwt(self):
+        with tempfile.NamedTemporaryFile("w") as secret:
+            secret.write("s" * 32)
+            secret.flush()
+            self.start(flags=[f"--auth-token=jwt,priv-key={secret.name},sign-method=HS256,ttl=5s"])
+        user = self.client(user="u")
+        watch = user.watch(key=b"a")
+        self.assertTrue(next(watch).created)
+        observer = user.stream("Election", "Observe", name=b"a")
+        for stream in watch, observer:
+            self.assertEqual(failure_of(lambda: next(stream)), (
+                "UNAVAILABLE", "stele: the token of this stream has ended, log in again"))
+        user.login("u", PASSWORD)
+        resumed = user.watch(key=b"a", start_revision=user.put(b"a", b"1").header.revision)
+        self.assertTrue(next(resumed).created)
+        self.assertEqual(next(resumed).events[0].kv.value, b"1")
+
 
 if __name__ == "__main__":
     SERVER = sys.argv.pop(sys.argv.index("--server") + 1)
