@@ -9,4 +9,10 @@ namespace stele::server {
 // Revokes all certificates of each user for whom the source has done so. Blocks.
 absl::Status CopyRevocations(const FollowMember& member);
 
+// etcd has no revocations, and does not tell whether a user is still the same. This revokes the
+// certificates of each that it may have deleted and added again since `before`. Call it before
+// `users` are taken. Blocks.
+absl::Status RevokeReplacedUsers(const FollowMember& member, const storage::ReadView& before,
+                                 const stelepb::CopiedUsers& users, bool has_hashes);
+
 }  // namespace stele::server

@@ -7,6 +7,7 @@
 #include "src/base/pki/setting_names.h"
 #include "src/base/status_macros.h"
 #include "src/server/follow/source_metrics.h"
+#include "src/server/follow/source_revocations.h"
 #include "src/server/follow/users_check.h"
 #include "src/storage/auth/auth_errors.h"
 #include "src/storage/state_machine/apply_rules.h"
@@ -16,7 +17,8 @@ namespace stele::server {
 namespace {
 
 absl::Status ProposeUsers(const FollowMember& member, const storage::ReadView& before,
-                          const stelepb::CopiedUsers& users) {
+                          const stelepb::CopiedUsers& users, bool has_hashes) {
+  STELE_TRY(RevokeReplacedUsers(member, before, users, has_hashes));
   stelepb::FollowCommand command;
   *command.mutable_users() = users;
   command.mutable_users()->set_if_revision(before.auth().revision());
@@ -54,7 +56,7 @@ absl::Status TakeUsers(const FollowMember& member, const storage::ReadView& befo
       before.auth().enabled()) {
     STELE_TRY(member.replica.Remove(pki::kAuthInitializedSetting));
   }
-  STELE_TRY(ProposeUsers(member, before, users));
+  STELE_TRY(ProposeUsers(member, before, users, /*has_hashes=*/true));
   return member.Amend([&](stelepb::FollowPlan* plan) {
     plan->clear_awaits_users();
     return member.View()->auth().revision() == users.revision();
@@ -69,7 +71,7 @@ absl::Status TakeUsersWithoutHashes(const FollowMember& member, const storage::R
     return storage::TakesCopies(*plan);
   };
   STELE_TRY(member.Amend(await_hashes));
-  STELE_TRY(ProposeUsers(member, before, users));
+  STELE_TRY(ProposeUsers(member, before, users, /*has_hashes=*/false));
   return member.Amend(await_hashes);
 }
 

@@ -33,10 +33,20 @@ std::uint64_t ChangesOfUser(const authpb::User& before, const authpb::User& afte
   return changes;
 }
 
-}  // namespace
+std::uint64_t ChangesToAdd(const authpb::User& user) {
+  return 1 + static_cast<std::uint64_t>(user.roles_size());
+}
 
-bool HasUnseenChanges(const AuthState& before, const AuthState& after) {
-  std::uint64_t changes = 0;  // the fewest that lead from one to the other
+std::uint64_t ChangesToReplace(const authpb::User& user) { return 1 + ChangesToAdd(user); }
+
+std::uint64_t FewestChangesOfUser(const authpb::User& before, const authpb::User& after,
+                                  const AuthState& state) {
+  const std::uint64_t of_password = before.password() != after.password() ? 1 : 0;
+  return std::min(of_password + ChangesOfUser(before, after, state), ChangesToReplace(after));
+}
+
+std::uint64_t FewestChanges(const AuthState& before, const AuthState& after) {
+  std::uint64_t changes = 0;
   for (const auto& [name, role] : before.roles()) {
     if (after.FindRole(name) == nullptr) ++changes;
   }
@@ -49,11 +59,34 @@ bool HasUnseenChanges(const AuthState& before, const AuthState& after) {
   }
   for (const auto& [name, user] : after.users()) {
     const authpb::User* const old = before.FindUser(name);
-    const bool is_new = old == nullptr || old->password() != user->password();
-    changes +=
-        (is_new ? 1 : 0) + ChangesOfUser(old == nullptr ? authpb::User() : *old, *user, after);
+    changes += old == nullptr ? ChangesToAdd(*user) : FewestChangesOfUser(*old, *user, after);
   }
-  return after.revision() > before.revision() + changes;
+  return changes;
+}
+
+}  // namespace
+
+std::uint64_t UnseenChanges(const AuthState& before, const AuthState& after) {
+  const std::uint64_t explained = before.revision() + FewestChanges(before, after);
+  return after.revision() - std::min(after.revision(), explained);
+}
+
+std::vector<std::string> UsersMaybeReplaced(const AuthState& before, const AuthState& after,
+                                            bool has_hashes, std::uint64_t earlier_unseen) {
+  const std::uint64_t explained = before.revision() + FewestChanges(before, after);
+  std::vector<std::string> names;
+  for (const auto& [name, user] : after.users()) {
+    const authpb::User* const old = before.FindUser(name);
+    if (old == nullptr) continue;
+    const std::uint64_t fewest = FewestChangesOfUser(*old, *user, after);
+    // A hash has a random salt, so a new user cannot have that of the old one.
+    const bool keeps_hash =
+        has_hashes && !user->password().empty() && user->password() == old->password();
+    const bool has_room =
+        after.revision() + earlier_unseen >= explained - fewest + ChangesToReplace(*user);
+    if (fewest > 0 && !keeps_hash && has_room) names.push_back(name);
+  }
+  return names;
 }
 
 }  // namespace stele::storage

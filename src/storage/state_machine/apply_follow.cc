@@ -178,7 +178,7 @@ absl::Status CopyUsers(ApplyPass& pass, raft::Index index, const stelepb::Copied
   // Tokens are not in the store or the digest, so members of other releases may differ in this.
   const bool lacks_hashes = pass.follow.state()->plan().awaits_users();
   const bool keeps_tokens =
-      users.enabled() && !(lacks_hashes && HasUnseenChanges(*before, *pass.auth.state()));
+      users.enabled() && !(lacks_hashes && UnseenChanges(*before, *pass.auth.state()) > 0);
   for (const auto& [name, user] : before->users()) {
     const authpb::User* const now = pass.auth.state()->FindUser(name);
     if (keeps_tokens && now != nullptr && now->password() == user->password()) continue;

@@ -32,7 +32,7 @@ stele_python_test(stele_follow_test follow_test.py TIMEOUT 600 SHARDS 4 WEIGHT 2
 stele_python_test(stele_follow_small_standby_test small_standby_test.py TIMEOUT 600 WEIGHT 2)
 stele_python_test(stele_follow_3_5_test follow_test.py TIMEOUT 900 WEIGHT 2 LONG ARGS ${etcd_3_5})
 stele_python_test(stele_follow_harm_test follow_harm_test.py TIMEOUT 600 SHARDS 3
-  SHORT_ARGS CallsTest CertificatesTest
+  SHORT_ARGS CallsTest CertificatesTest ReplacedUserTest
              CostTest.test_it_catches_up_from_a_snapshot_with_all_history
              UsersTest.test_no_change_through_the_follower_locks_it_out
              UsersTest.test_no_write_is_forwarded_after_its_permission_has_ended

@@ -4,6 +4,7 @@ usage: follow_harm_test.py [--etcd ETCD] --server STELED [TEST...]"""
 
 import datetime
 import os
+import signal
 import subprocess
 import time
 
@@ -140,6 +141,52 @@ class CertificatesTest(FollowTest):
             self.await_verdict("authentication is off", 1)
             self.stele("user", "delete", user).check_returncode()
             self.await_verdict("healthy", 0)
+
+
+class ReplacedUserTest(HarmCase):
+    def stele(self, *words, files=None):
+        variables = variables_in(files or self.member.root_files)
+        return subprocess.run([Programs.steled.parent / "stele", *words], text=True, check=False,
+                              env={**os.environ, **variables}, capture_output=True, cwd=self.root,
+                              timeout=60)
+
+    def add(self, name, role, password="first"):
+        self.etcd.call("Auth", "UserAdd", name=name, password=password, options={})
+        self.etcd.call("Auth", "UserGrantRole", user=name, role=role)
+
+    def reads(self, name):
+        return self.stele("get", "a/1", files=self.root / name).returncode == 0
+
+    def test_certificates_end_with_a_user_that_is_replaced_between_two_looks(self):
+        enable_auth(self.source)
+        for name in "promoted", "same-roles":
+            self.add(name, "alice")
+        proxy = self.proxy()
+        self.member = SecureMember(Programs.steled, self.root, "secure",
+                                   ["--init", f"--follow={urls([proxy])}", *self.login()])
+        self.addCleanup(self.member.end)
+        self.member.start().ready()
+        eventually(lambda: "same-roles" in self.stele("user", "list").stdout)
+        for name in "alice", "promoted", "same-roles":
+            self.stele("cert", "issue", name).check_returncode()
+            self.assertTrue(self.reads(name))
+
+        # The standby first learns the roles, and the hashes only later.
+        proxy.refused.add("Snapshot")
+        self.member.pause()
+        for name, role in ("promoted", "root"), ("same-roles", "alice"):
+            self.etcd.call("Auth", "UserDelete", name=name)
+            self.add(name, role, "second")
+        self.member.process.send_signal(signal.SIGCONT)
+        eventually(lambda: "root" in self.stele("user", "get", "promoted").stdout)
+        self.assertFalse(self.reads("promoted"))
+        proxy.refused.clear()
+        eventually(lambda: not self.reads("same-roles"))
+
+        self.etcd.call("Auth", "UserChangePassword", name="alice", password="second")
+        self.etcd.call("Auth", "UserGrantRole", user="alice", role="root")
+        eventually(lambda: "root" in self.stele("user", "get", "alice").stdout)
+        self.assertTrue(self.reads("alice"))
 
 
 class UsersTest(HarmCase):

@@ -4,6 +4,8 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
+#include <vector>
 
 namespace stele::storage {
 namespace {
@@ -22,7 +24,7 @@ class AuthChangesTest : public ::testing::Test {
   // The most changes that the differences explain.
   std::uint64_t Explained() const {
     std::uint64_t changes = 0;
-    while (!HasUnseenChanges(*before_, AuthState(true, 11 + changes, users_, roles_))) ++changes;
+    while (UnseenChanges(*before_, AuthState(true, 11 + changes, users_, roles_)) == 0) ++changes;
     return changes;
   }
 
@@ -58,6 +60,50 @@ TEST_F(AuthChangesTest, ADeletedRoleIsOneChangeForAllItsUsers) {
   EXPECT_EQ(Explained(), 1U);
   roles_.clear();
   EXPECT_EQ(Explained(), 1U);
+}
+
+TEST(UsersMaybeReplacedTest, NeedsADifferenceAndRoomInTheRevision) {
+  struct User {
+    std::string hash;
+    std::vector<std::string> roles;
+  };
+  struct Case {
+    const char* name;
+    User before;
+    User after;
+    std::uint64_t changes;
+    bool is_replaced;
+    bool has_hashes = true;
+    std::uint64_t earlier_unseen = 0;
+  };
+  const std::vector<Case> cases = {
+      {"a new password", {"x", {"a"}}, {"y", {"a"}}, 1, false},
+      {"two new passwords", {"x", {"a"}}, {"y", {"a"}}, 2, false},
+      {"deleted, added and granted", {"x", {"a"}}, {"y", {"a"}}, 3, true},
+      {"the hash stays", {"x", {"a"}}, {"x", {"b"}}, 9, false},
+      {"the hash is unknown", {"x", {"a"}}, {"x", {"b"}}, 3, true, false},
+      {"a role for another", {"", {"a"}}, {"", {"b"}}, 2, false},
+      {"replaced without a password", {"", {"a"}}, {"", {"b"}}, 3, true},
+      {"replaced, and not yet granted", {"", {"a"}}, {"", {}}, 2, true},
+      {"a replacement is the shorter way", {"x", {"a", "b", "c"}}, {"y", {}}, 2, true},
+      {"nothing differs", {"", {"a"}}, {"", {"a"}}, 9, false},
+      {"a new password arrives late", {"x", {"a"}}, {"y", {"a"}}, 0, false, true, 1},
+      {"a new user's hash arrives late", {"x", {"a"}}, {"y", {"a"}}, 0, true, true, 3},
+  };
+  AuthState::Roles roles;
+  for (const char* name : {"a", "b", "c"}) roles[name] = std::make_shared<authpb::Role>();
+  const auto state = [&roles](const User& user, std::uint64_t revision) {
+    auto record = std::make_shared<authpb::User>();
+    record->set_password(user.hash);
+    record->mutable_roles()->Assign(user.roles.begin(), user.roles.end());
+    return AuthState(true, revision, {{"alice", record}}, roles);
+  };
+  for (const Case& each : cases) {
+    const std::vector<std::string> names =
+        UsersMaybeReplaced(state(each.before, 10), state(each.after, 10 + each.changes),
+                           each.has_hashes, each.earlier_unseen);
+    EXPECT_EQ(names.size(), each.is_replaced ? 1U : 0U) << each.name;
+  }
 }
 
 }  // namespace
