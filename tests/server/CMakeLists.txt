@@ -19,6 +19,7 @@ stele_test(stele_server_test
     import/import_check_test.cc import/import_plan_test.cc recovery/join_plan_test.cc
     quota/user_turns_test.cc
     replication/bound_proposals_test.cc replication/link_choice_test.cc
+    replication/leader_choice_test.cc
     replication/leader_pace_test.cc replication/proposals_test.cc replication/reads_test.cc
     rpc/parse_request_test.cc rpc/queue_keys_test.cc
     runtime/log_pace_test.cc runtime/open_files_test.cc runtime/service_report_test.cc

@@ -234,7 +234,7 @@ void Member::MakeLoop(std::unique_ptr<storage::LogStore> log) {
   if ((id_.value + life_) % 2 == 0) return;
   server::LinkMap links;
   for (const raft::NodeId voter : process_->node->GetStatus().conf_state.voters) {
-    if (voter != id_) links[id_].links[voter].least = absl::Milliseconds(4);
+    if (voter != id_) links[id_][voter].least = absl::Milliseconds(4);
   }
   process_->loop->PostForLater(server::LinksInput{std::make_shared<const server::LinkMap>(links)});
 }

@@ -63,7 +63,7 @@ VoterCounts CountVoters(const MemberFacts& facts, std::uint64_t except = 0) {
     counts.started += IsStarted(member) ? 1 : 0;
     counts.active += IsActive(facts.raft, member.id()) ? 1 : 0;
     counts.counting +=
-        IsActive(facts.raft, member.id()) && facts.readiness.MayCount({member.id()}) ? 1 : 0;
+        IsActive(facts.raft, member.id()) && facts.fitness.MayCount({member.id()}) ? 1 : 0;
   }
   return counts;
 }
@@ -223,21 +223,6 @@ bool IsLearnerRestart(const stelepb::Command& change) {
 absl::Status CheckLearnerRestart(const raft::Status& status, std::uint64_t id) {
   if (!raft::IsLearner(status.conf_state, {id})) return MemberNotLearnerError();
   return MayRun(status, id) ? MemberStillRunsError() : absl::OkStatus();
-}
-
-raft::NodeId BestSuccessor(const raft::Status& status) {
-  raft::NodeId best = raft::kNoNode;
-  std::pair<raft::Index, std::uint64_t> best_rank;
-  for (const raft::Status::Peer& peer : status.peers) {
-    if (peer.id == status.id || peer.is_learner || !peer.recently_active) continue;
-    if (peer.is_unreachable) continue;
-    // In a quiet cluster, only heartbeats tell of a host that has just fallen silent.
-    const std::pair rank(peer.match_index, peer.acked_round);
-    if (best != raft::kNoNode && rank <= best_rank) continue;
-    best = peer.id;
-    best_rank = rank;
-  }
-  return best;
 }
 
 }  // namespace stele::server

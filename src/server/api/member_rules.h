@@ -10,7 +10,7 @@
 #include "absl/status/statusor.h"
 #include "proto/command.pb.h"
 #include "src/raft/raw_node.h"
-#include "src/server/rpc/peer_readiness.h"
+#include "src/server/rpc/fitness.h"
 
 namespace stele::server {
 
@@ -28,7 +28,7 @@ struct MemberFacts {
   std::vector<stelepb::MemberRecord> members;
   std::vector<std::uint64_t> removed;
   raft::Status raft;  // of the leader
-  PeerReadiness readiness = {};
+  PeerFitness fitness = {};
 };
 
 // The config to propose, or the wire's error. `by_itself`: the leader's own promotion of a member
@@ -42,9 +42,5 @@ absl::StatusOr<raft::ConfState> PlanConfChange(const MemberRules& rules, const M
 bool IsLearnerRestart(const stelepb::Command& change);
 // `status` is the leader's, whose newest config counts even if it is not committed.
 absl::Status CheckLearnerRestart(const raft::Status& status, std::uint64_t id);
-
-// The member that is best placed to lead next, or none: the furthest voter that was heard from
-// lately and is still connected.
-raft::NodeId BestSuccessor(const raft::Status& status);
 
 }  // namespace stele::server

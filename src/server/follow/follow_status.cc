@@ -121,13 +121,16 @@ absl::Duration FollowStatus::SinceLeaseUsed(std::int64_t lease) const {
 
 void FollowStatus::NoteReachedBy(std::uint64_t member_id) {
   const std::lock_guard lock(mutex_);
-  reached_by_ = member_id;
-  reached_at_ = clock_.Now();
+  reached_at_[{member_id}] = clock_.Now();
 }
 
-std::uint64_t FollowStatus::ReachedWithin(absl::Duration time) const {
+std::set<raft::NodeId> FollowStatus::ReachedWithin(absl::Duration time) const {
   const std::lock_guard lock(mutex_);
-  return clock_.Now() - reached_at_ <= time ? reached_by_ : 0;
+  std::set<raft::NodeId> members;
+  for (const auto& [id, reached_at] : reached_at_) {
+    if (clock_.Now() - reached_at <= time) members.insert(id);
+  }
+  return members;
 }
 
 void FollowStatus::SetActivity(std::string activity, std::uint64_t done, std::uint64_t total) {

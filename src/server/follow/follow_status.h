@@ -16,6 +16,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "proto/follow.pb.h"
+#include "src/raft/types.h"
 #include "src/server/runtime/clock.h"
 
 namespace stele::server {
@@ -64,8 +65,8 @@ class FollowStatus {
   void NoteTtlsRead(std::int64_t revision);
 
   void NoteReachedBy(std::uint64_t member_id);
-  // Another member that has reached the source within that time, or 0.
-  std::uint64_t ReachedWithin(absl::Duration time) const;
+  // The members that have reached the source within that time, while another was the leader.
+  std::set<raft::NodeId> ReachedWithin(absl::Duration time) const;
 
   // Whether the source has refused a poll, and accepted none since. The users here may then be out
   // of date.
@@ -109,8 +110,7 @@ class FollowStatus {
   std::map<std::int64_t, absl::Duration> leases_used_at_;
   absl::Duration forget_leases_at_;
   std::map<std::int64_t, std::int64_t> doubted_ttls_;  // revisions, by lease
-  std::uint64_t reached_by_ = 0;
-  absl::Duration reached_at_;
+  std::map<raft::NodeId, absl::Duration> reached_at_;
   std::string activity_;
   int percent_ = 0;
   std::vector<std::string> source_clients_;

@@ -120,11 +120,8 @@ absl::Status PollAsOther(const FollowMember& member, const FollowPlan& plan) {
 // Only the leader copies and freezes, so one that is cut off from the source must give way.
 void NoteSilence(const FollowMember& member, const FollowPlan& seen, bool is_silent,
                  const HandOver& hand_over) {
-  const std::uint64_t other = member.board->ReachedWithin(kPollTimeout);
-  if (is_silent && seen.is_source_silent() && other != 0 &&
-      other != member.replica.facts->member_id()) {
-    hand_over(other);
-  }
+  const std::set<raft::NodeId> others = member.board->ReachedWithin(kPollTimeout);
+  if (is_silent && seen.is_source_silent() && !others.empty()) hand_over(others);
   member
       .Amend([&](FollowPlan* plan) {
         if (is_silent && ShipsToSource(*plan)) {

@@ -1,12 +1,14 @@
 // Checks twice a second that the source is still the same cluster, and is frozen if it should be.
 #pragma once
 
+#include <set>
+
 #include "src/server/follow/follow_member.h"
 
 namespace stele::server {
 
 // Transfers leadership to the member with this ID.
-using HandOver = std::function<void(std::uint64_t)>;
+using HandOver = std::function<void(std::set<raft::NodeId> among)>;
 
 // Polls the source once. Every member calls it, and it blocks.
 absl::Status PollSource(const FollowMember& member, const HandOver& hand_over);

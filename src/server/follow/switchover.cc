@@ -217,9 +217,10 @@ absl::Status Switchover::RequireLostForAll(const stelepb::FollowPlan& plan) cons
   if (member_.View()->Members().size() == 1) return absl::OkStatus();
   member_.board->SetActivity("asking whether another member reaches the source");
   member_.replica.host->Sleep(kOthersPatience);
-  const std::uint64_t other = member_.board->ReachedWithin(kOthersPatience);
-  if (other == 0) return absl::OkStatus();
-  return Obstacle(fmt::format("the source is working, and member {:x} reaches it", other));
+  const std::set<raft::NodeId> others = member_.board->ReachedWithin(kOthersPatience);
+  if (others.empty()) return absl::OkStatus();
+  return Obstacle(
+      fmt::format("the source is working, and member {:x} reaches it", others.begin()->value));
 }
 
 absl::Status Switchover::PrepareForce(const stelepb::FollowPlan& plan) {

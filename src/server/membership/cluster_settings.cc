@@ -72,18 +72,6 @@ absl::Status ApplyPolicy(const ClusterSettings& settings,
   return absl::OkStatus();
 }
 
-raft::NodeId PreferredSuccessor(const ClusterSettings& settings, raft::Status status) {
-  const auto never_leads = [&settings](const raft::Status::Peer& peer) {
-    return settings.PlacementOf(peer.id.value).never_leads();
-  };
-  const bool has_choice = std::ranges::any_of(status.peers, [&](const raft::Status::Peer& peer) {
-    return peer.id != status.id && !peer.is_learner && peer.lately_active && !peer.is_unreachable &&
-           !never_leads(peer);
-  });
-  if (has_choice) std::erase_if(status.peers, never_leads);
-  return BestSuccessor(status);
-}
-
 std::set<std::string> RebootingMembers(const storage::ReadView& view) {
   etcdserverpb::RangeRequest request;
   request.set_key("/stele/fleet/reboot/lock");  // src/fleet/reboot/lock_state.h

@@ -10,7 +10,6 @@
 #include "absl/status/status.h"
 #include "proto/cluster.pb.h"
 #include "proto/command.pb.h"
-#include "src/raft/raw_node.h"
 #include "src/storage/mvcc/state_machine.h"
 
 namespace stele::server {
@@ -30,9 +29,6 @@ struct ClusterSettings {
 absl::Status ApplyPolicy(const ClusterSettings& settings,
                          const std::vector<stelepb::MemberRecord>& members,
                          stelepb::Command* change);
-
-// BestSuccessor, but a member that is marked as never leading only if no other voter responds.
-raft::NodeId PreferredSuccessor(const ClusterSettings& settings, raft::Status status);
 
 // The names of the members whose hosts hold the fleet's reboot lock.
 std::set<std::string> RebootingMembers(const storage::ReadView& view);

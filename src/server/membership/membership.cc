@@ -5,6 +5,7 @@
 
 #include "spdlog/spdlog.h"
 #include "src/server/membership/cluster_settings.h"
+#include "src/server/replication/leader_choice.h"
 #include "src/server/rpc/errors.h"
 
 namespace stele::server {
@@ -211,7 +212,7 @@ void Membership::ForgetLearner(const RequestPtr& request) {
 ConfChangeInput Membership::ConfChange(const RequestPtr& request, const Reader::View& view,
                                        const MemberRules& rules,
                                        const std::shared_ptr<Verdict>& verdict) const {
-  MemberFacts facts{view->Members(), view->RemovedMembers(), {}, around_.readiness()};
+  MemberFacts facts{view->Members(), view->RemovedMembers(), {}, around_.fitness()};
   ConfChangeInput input;
   input.next = [rules, self = options_.self, request, verdict, facts = std::move(facts),
                 applied = view->applied_index()](
@@ -226,7 +227,7 @@ ConfChangeInput Membership::ConfChange(const RequestPtr& request, const Reader::
     if (!next.ok() || request->handed_over) return next;
     const auto& voters = next->voters;
     if (std::binary_search(voters.begin(), voters.end(), self)) return next;
-    verdict->successor = BestSuccessor(facts.raft);
+    verdict->successor = ChooseLeader(TransferReason::kLeaves, facts.raft, facts.fitness);
     if (verdict->successor == raft::kNoNode) return UnhealthyError();
     return absl::AbortedError("leadership is being transferred first");
   };
@@ -304,7 +305,7 @@ void Membership::MoveLeader(std::uint64_t target, absl::AnyInvocable<void(absl::
     may_lead |= member.id() == target && !member.is_learner();
   }
   if (!may_lead) return done(BadLeaderTransfereeError());
-  if (ClusterSettings::Read(*around_.reader->Serializable()).PlacementOf(target).never_leads()) {
+  if (around_.fitness().never_leading.contains({target})) {
     return done(absl::FailedPreconditionError("stele: that member was started with --never-lead"));
   }
   auto shared = std::make_shared<decltype(done)>(std::move(done));

@@ -44,7 +44,7 @@ class Membership final : public MemberChanger {
     Reader* reader = nullptr;
     const Clock* clock = nullptr;
     std::function<void(RaftInput)> post;  // to the RaftLoop
-    std::function<PeerReadiness()> readiness = [] { return PeerReadiness(); };
+    std::function<PeerFitness()> fitness = [] { return PeerFitness(); };
     std::function<bool()> is_removed;  // whether this member has learned of its removal
     // Asks the leader, on the loop's thread. kAborted when nothing was sent.
     using Answer = std::function<void(absl::StatusOr<std::vector<stelepb::MemberRecord>>)>;

@@ -5,13 +5,13 @@
 #include <utility>
 
 #include "src/server/api/member_rules.h"
+#include "src/server/replication/leader_choice.h"
 
 namespace stele::server {
 namespace {
 
 using stelepb::SpareReport;
 
-constexpr std::uint64_t kSpareLagMax = 1000;  // entries
 constexpr absl::Duration kHealthyTime = absl::Seconds(10);
 
 struct Candidate {
@@ -82,20 +82,15 @@ SpareReport::Obstacle ObstacleOf(const SpareFacts& facts, const stelepb::MemberR
 
 }  // namespace
 
-bool KeepsUp(const raft::Status& status, const raft::Status::Peer& peer) {
-  return peer.lately_active && peer.match_index.value > 0 &&
-         peer.match_index.value + kSpareLagMax >= status.last_entry.index.value;
-}
-
 Contacts UpdateContacts(const Contacts& earlier, const raft::Status& status, absl::Duration now,
-                        const PeerReadiness& readiness) {
+                        const PeerFitness& fitness) {
   Contacts contacts;
   for (const raft::Status::Peer& peer : status.peers) {
     if (peer.id == status.id) continue;
     const auto known = earlier.find(peer.id.value);
     Contact contact = known == earlier.end() ? Contact{now, std::nullopt} : known->second;
     if (peer.lately_active) contact.heard_at = now;
-    if (!KeepsUp(status, peer) || !readiness.MayCount(peer.id)) {
+    if (!KeepsUp(status, peer) || !fitness.MayCount(peer.id)) {
       contact.healthy_since.reset();
     } else if (!contact.healthy_since) {
       contact.healthy_since = now;

@@ -12,7 +12,7 @@
 #include "proto/stele.pb.h"
 #include "src/raft/raw_node.h"
 #include "src/server/membership/cluster_settings.h"
-#include "src/server/rpc/peer_readiness.h"
+#include "src/server/rpc/fitness.h"
 
 namespace stele::server {
 
@@ -23,11 +23,9 @@ struct Contact {
 };
 using Contacts = std::map<std::uint64_t, Contact>;
 
-bool KeepsUp(const raft::Status& status, const raft::Status::Peer& peer);
-
 // `earlier` is empty at the beginning of a term.
 Contacts UpdateContacts(const Contacts& earlier, const raft::Status& status, absl::Duration now,
-                        const PeerReadiness& readiness = {});
+                        const PeerFitness& fitness = {});
 
 struct SpareFacts {
   ClusterSettings settings;

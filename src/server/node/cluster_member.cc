@@ -121,10 +121,9 @@ Replica::Outputs ClusterMember::ReplicaOutputs() {
   outputs.compacted = [this] { maintenance_->OnCompacted(); };
   outputs.store_failed = [this](const absl::Status& status) { repair_->OnStoreFailure(status); };
   outputs.log_failed = [this](const absl::Status& status) { lifecycle_.FailStop(status); };
-  outputs.may_lead = [this](raft::NodeId member) { return replacer_->MayLead(member); };
   outputs.leader_known = [this](bool known) {
     service_->OnLeaderChanged();
-    if (known) replacer_->OnLeaderKnown();
+    if (known) leadership_->OnLeaderKnown();
     maintenance_->OnDiskLevel(storage_.disk_space()->level());
   };
   outputs.probed = [this](std::uint64_t id, raft::Index commit) { service_->OnProbed(id, commit); };
@@ -139,6 +138,7 @@ Replica::Outputs ClusterMember::ReplicaOutputs() {
 
 void ClusterMember::OnSettingsChanged() {
   replica_->proposals().FollowApplyRules(*replica_->View(), replica_->member_id());
+  leadership_->OnSettingsChanged();
   replacer_->OnSettingsChanged();
   peers_->FollowFinalization();
 }
@@ -165,6 +165,7 @@ void ClusterMember::EverySecond() {
   replica_->reads().OnTick();
   service_->EverySecond();
   conflicts_->WatchConflicts();
+  leadership_->EverySecond();
   replacer_->Tick();
   maintenance_->HandOverIfShort();
   AdviseIfLeaderless();

@@ -78,6 +78,7 @@ class ClusterMember {
   Threads& threads() { return threads_; }
   Replica& replica() const { return *replica_; }
   Peers& peers() const { return *peers_; }
+  Leadership& leadership() const { return *leadership_; }
   ServiceMonitor& service() const { return *service_; }
   Maintenance& maintenance() const { return *maintenance_; }
   const Replacer& replacer() const { return *replacer_; }

@@ -1,10 +1,10 @@
 #include "src/server/node/following.h"
 
 #include <algorithm>
+#include <set>
 #include <string>
 #include <utility>
 
-#include "spdlog/spdlog.h"
 #include "src/base/url.h"
 #include "src/server/monitoring/metrics_text.h"
 #include "src/server/recovery/node_parts.h"
@@ -41,10 +41,10 @@ Follower::Dependencies FollowerDependencies(const Common& common, ClusterMember*
       .check_interval = common.options.follow_check_interval,
       .quota_bytes = QuotaBytes(common.options),
       .hand_over =
-          [member](std::uint64_t id) {
-            spdlog::warn("follow: only other members reach the source: handing leadership to {:x}",
-                         id);
-            member->replica().raft_loop().Post(TransferInput{raft::NodeId{id}});
+          [member](std::set<raft::NodeId> among) {
+            member->leadership().HandOver(TransferReason::kSourceLost,
+                                          "follow: only other members reach the source",
+                                          std::move(among));
           },
       .has_root_password = !common.options.initial_root_password_file.empty(),
       .set_source_lost = [member](bool is_lost) { member->service().SetSourceLost(is_lost); },

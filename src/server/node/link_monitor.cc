@@ -9,12 +9,11 @@
 
 namespace stele::server {
 
-LinkMonitor::LinkMonitor(const Common* common, TaskLoop* peer_loop, MemberStorage* storage,
-                         Replica* replica, PeerTransport* transport)
+LinkMonitor::LinkMonitor(const Common* common, TaskLoop* peer_loop, Replica* replica,
+                         PeerTransport* transport)
     : clock_(common->clock),
       election_timeout_(ElectionTimeout(common->options)),
       peer_loop_(*peer_loop),
-      storage_(*storage),
       replica_(*replica),
       transport_(*transport),
       probes_(replica->identity().self, 2 * std::max(election_timeout_, absl::Seconds(1))) {}
@@ -22,7 +21,7 @@ LinkMonitor::LinkMonitor(const Common* common, TaskLoop* peer_loop, MemberStorag
 void LinkMonitor::Tick() {
   const std::vector<raft::NodeId> peers = transport_.Peers();
   peer_loop_.RunAfter(peers.empty() ? absl::Seconds(1) : kLinkProbeInterval, [this] { Tick(); });
-  if (peers.empty()) return replica_.set_peer_readiness({.is_alone = true});
+  if (peers.empty()) return replica_.set_peer_fitness({.is_alone = true});
   const absl::Duration now = clock_.Now();
   if (const std::uint64_t count = replica_.facts().transfers;
       std::exchange(transfers_, count) != count) {
@@ -31,11 +30,11 @@ void LinkMonitor::Tick() {
   if (replica_.raft_loop().meters().wal_job.Pending(now) > election_timeout_) {
     slow_until_ = now + absl::Seconds(30);
   }
-  const bool is_fit = now >= slow_until_ && replica_.service().is_ready() &&
-                      storage_.disk_space()->level() == DiskSpace::Level::kEnough;
-  LinkProbes::Round round =
-      probes_.NextRound(peers, {{}, is_fit, now < resigned_until_}, now, replica_.readiness());
-  replica_.set_peer_readiness(std::move(round.readiness));
+  Fitness own = replica_.fitness();
+  own.is_quick = own.is_quick && now >= slow_until_;
+  own.has_resigned = now < resigned_until_;
+  LinkProbes::Round round = probes_.NextRound(peers, own, now);
+  replica_.set_peer_fitness(std::move(round.fitness));
   for (auto& [peer, probe] : round.probes) transport_.SendProbe(peer, std::move(probe));
   replica_.raft_loop().PostForLater(
       LinksInput{std::make_shared<const LinkMap>(std::move(round.links))});

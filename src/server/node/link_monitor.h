@@ -12,7 +12,7 @@ namespace stele::server {
 class LinkMonitor {
  public:
   // All outlive this object.
-  LinkMonitor(const Common* common, TaskLoop* peer_loop, MemberStorage* storage, Replica* replica,
+  LinkMonitor(const Common* common, TaskLoop* peer_loop, Replica* replica,
               PeerTransport* transport);
 
   // Once Raft runs. Any thread.
@@ -30,7 +30,6 @@ class LinkMonitor {
   const Clock& clock_;
   const absl::Duration election_timeout_;
   TaskLoop& peer_loop_;
-  MemberStorage& storage_;
   Replica& replica_;
   PeerTransport& transport_;
   LinkProbes probes_;

@@ -179,7 +179,7 @@ void Maintenance::OnDiskLevel(DiskSpace::Level level) {
 
 void Maintenance::HandOverIfShort() {
   if (!replica_.facts().is_leader || replica_.disk_level() == DiskSpace::Level::kEnough ||
-      !replica_.peer_readiness().AnyHasRoom()) {
+      !replica_.peer_fitness().AnyHasRoom()) {
     return;
   }
   const std::int64_t now = absl::ToInt64Nanoseconds(clock_.Now());

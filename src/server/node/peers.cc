@@ -77,8 +77,8 @@ void Peers::MakeTransport(PeerNetwork* network) {
   };
   transport_ = std::make_unique<PeerTransport>(network, identity_, MaxPeerMessageBytes(options_),
                                                std::move(outputs));
-  link_monitor_ = std::make_unique<LinkMonitor>(&common_, &threads_.peer_loop(), &storage_,
-                                                &replica_, transport_.get());
+  link_monitor_ =
+      std::make_unique<LinkMonitor>(&common_, &threads_.peer_loop(), &replica_, transport_.get());
   AnnounceOthers();
 }
 
@@ -190,7 +190,7 @@ void Peers::MakeMembership() {
   deps.proposals = &replica_.proposals();
   deps.reader = &replica_.reads();
   deps.clock = &common_.clock;
-  deps.readiness = [this] { return replica_.peer_readiness(); };
+  deps.fitness = [this] { return replica_.peer_fitness(); };
   deps.post = [this](RaftInput input) { replica_.raft_loop().Post(std::move(input)); };
   deps.is_removed = [this] { return lifecycle_.removed(); };
   deps.ask = [this](raft::NodeId leader, const stelepb::Command& change, absl::Duration timeout,

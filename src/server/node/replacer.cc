@@ -15,8 +15,6 @@ namespace {
 
 // A member that was replaced longer ago than this many replacements exits when it returns.
 constexpr std::size_t kReplacedMarksMax = 100;
-// By then a new leader has heard from the others.
-constexpr absl::Duration kFirstHandOverAfter = absl::Milliseconds(50);
 
 std::string NameAndId(const SpareFacts& facts, std::uint64_t id) {
   const auto member = std::ranges::find(facts.members, id, &stelepb::MemberRecord::id);
@@ -34,11 +32,7 @@ stelepb::SettingChange RemovalOf(const char* prefix, std::uint64_t member_id) {
 
 Replacer::Replacer(const Common* common, TaskLoop* peer_loop, Replica* replica,
                    Membership* membership)
-    : options_(common->options),
-      clock_(common->clock),
-      peer_loop_(*peer_loop),
-      replica_(*replica),
-      membership_(*membership) {
+    : clock_(common->clock), peer_loop_(*peer_loop), replica_(*replica), membership_(*membership) {
   OnSettingsChanged();
 }
 
@@ -59,62 +53,21 @@ std::optional<stelepb::SpareReport> Replacer::report() const {
   return replica_.facts().is_leader && settings_->policy.voters() > 0 ? report_ : std::nullopt;
 }
 
-void Replacer::OnLeaderKnown() {
-  if (!options_.never_lead) return;
-  peer_loop_.RunAfter(kFirstHandOverAfter, [this] { AskRaft(&Replacer::HandOver); });
-}
-
 void Replacer::Tick() {
-  PublishPlacement();
-  if (options_.never_lead) AskRaft(&Replacer::HandOver);
   if (replica_.facts().is_leader && settings()->policy.voters() > 0) {
-    return AskRaft(&Replacer::Lead);
+    return replica_.raft_loop().Post(NodeInput{[this](const raft::RawNode& raft) {
+      if (raft.IsLeader()) peer_loop_.Post([this, status = raft.GetStatus()] { Lead(status); });
+    }});
   }
   contacts_.clear();
   const std::lock_guard lock(mutex_);
   report_.reset();
 }
 
-void Replacer::AskRaft(void (Replacer::*then)(const raft::Status&)) {
-  if (!replica_.facts().is_leader) return;
-  replica_.raft_loop().Post(NodeInput{[this, then](const raft::RawNode& raft) {
-    if (!raft.IsLeader()) return;
-    peer_loop_.Post([this, then, status = raft.GetStatus()] { (this->*then)(status); });
-  }});
-}
-
-void Replacer::PublishPlacement() {
-  const stelepb::MemberPlacement stored = settings()->PlacementOf(replica_.member_id());
-  if (is_changing_ || !replica_.has_leader() ||
-      (stored.zone() == options_.zone && stored.never_leads() == options_.never_lead)) {
-    return;
-  }
-  stelepb::MemberPlacement placement;
-  placement.set_zone(options_.zone);
-  placement.set_never_leads(options_.never_lead);
-  stelepb::SettingChange change;
-  change.set_name(pki::MemberSetting(pki::kPlacementsPrefix, replica_.member_id()));
-  change.set_value(placement.SerializeAsString());
-  ChangeSetting(std::move(change));
-}
-
-// Proposals wait during a transfer, so it goes only to a member that keeps up.
-void Replacer::HandOver(const raft::Status& status) {
-  const std::shared_ptr<const ClusterSettings> current = settings();
-  raft::Status eligible = status;
-  std::erase_if(eligible.peers, [&](const raft::Status::Peer& peer) {
-    return !KeepsUp(status, peer) || current->PlacementOf(peer.id.value).never_leads();
-  });
-  const raft::NodeId successor = BestSuccessor(eligible);
-  if (successor == raft::kNoNode) return;
-  spdlog::info("--never-lead: transferring leadership to member {:x}", successor.value);
-  replica_.raft_loop().Post(TransferInput{successor});
-}
-
 void Replacer::Lead(const raft::Status& status) {
   if (std::exchange(term_, status.hard_state.term) != status.hard_state.term) contacts_.clear();
   const absl::Duration now = clock_.Now();
-  contacts_ = UpdateContacts(contacts_, status, now, replica_.peer_readiness());
+  contacts_ = UpdateContacts(contacts_, status, now, replica_.peer_fitness());
   const Reader::View view = replica_.View();
   const SpareFacts facts{
       *settings(), view->Members(),           contacts_,        RebootingMembers(*view),

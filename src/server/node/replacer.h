@@ -1,5 +1,4 @@
-// Acts on the settings under cluster/. Every member publishes its zone, and gives leadership away
-// if it is not to lead. The leader carries out PlanSpares.
+// On the leader, carries out PlanSpares.
 #pragma once
 
 #include <atomic>
@@ -23,30 +22,21 @@ class Replacer {
 
   // On the apply thread, or before it runs.
   void OnSettingsChanged();
-  // On the raft thread.
-  void OnLeaderKnown();
   // On the peer loop, once a second.
   void Tick();
 
   // Any thread. Empty unless this member leads and the number of voters is set.
   std::optional<stelepb::SpareReport> report() const;
   std::uint64_t replacements() const { return replacements_; }
-  bool MayLead(raft::NodeId member) const {
-    return !settings()->PlacementOf(member.value).never_leads();
-  }
 
  private:
   std::shared_ptr<const ClusterSettings> settings() const;
-  void AskRaft(void (Replacer::*then)(const raft::Status&));
-  void PublishPlacement();
-  void HandOver(const raft::Status& status);
   void Lead(const raft::Status& status);
   void Act(const SpareFacts& facts, const SparePlan& plan);
   void RemoveStaleSetting(const SpareFacts& facts);
   // `then` runs on the peer loop if the change has succeeded.
   void ChangeSetting(stelepb::SettingChange change, std::function<void()> then = nullptr);
 
-  const Options& options_;
   const Clock& clock_;
   TaskLoop& peer_loop_;
   Replica& replica_;

@@ -44,7 +44,7 @@ Replica::Replica(const Common* common, MemberStorage* storage)
           // nothing.
           .space_is_short =
               [this] {
-                return disk_level() != DiskSpace::Level::kEnough && !peer_readiness().AnyHasRoom();
+                return disk_level() != DiskSpace::Level::kEnough && !peer_fitness().AnyHasRoom();
               },
           .no_space_error = [this] { return storage_.disk_space()->Refusal(); },
           .slow_after = SlowAfter(options_),
@@ -98,7 +98,6 @@ void Replica::MakeRaftLoop(Transport* transport) {
   options.heartbeat_interval = absl::Milliseconds(options_.heartbeat_interval_ms);
   options.election_timeout = ElectionTimeout(options_);
   options.apply_is_blocked = [this] { return apply_blocked_seconds_ > 0; };
-  options.may_lead = outputs_.may_lead;
   options.retention.catch_up_entries = options_.snapshot_catchup_entries;
   FitToMemory(common_, 2, &options.retention.catch_up_bytes);
   FitToMemory(common_, 8, &options.retention.snapshot_hold_bytes);
@@ -119,9 +118,8 @@ void Replica::MakeRaftLoop(Transport* transport) {
   options.disk_exhausted = [this] {
     return storage_.disk_space()->level() == DiskSpace::Level::kExhausted;
   };
-  options.another_has_room = [this] { return peer_readiness().AnyHasRoom(); };
+  options.peer_fitness = [this] { return peer_fitness(); };
   options.no_space_error = [this] { return storage_.disk_space()->Refusal(); };
-  options.is_behind = [this](raft::NodeId id) { return peer_readiness().IsBehind(id); };
   RaftLoop::Outputs outputs;
   outputs.apply = [this](ApplyWork work, bool here) {
     if (!here || apply_loop().compacting()) return apply_loop().Post(std::move(work));
@@ -206,20 +204,29 @@ void Replica::MakeStage(LeaseForwarder* forwarder) {
   stage_ = std::make_unique<ApplyStage>(StageOptions(), std::move(deps), std::move(outputs));
 }
 
-Readiness Replica::readiness() const {
-  return {.counts = service().counts(),
+Fitness Replica::fitness() const {
+  const ServiceState state = service();
+  const bool has_space = disk_level() == DiskSpace::Level::kEnough;
+  return {.counts = state.counts(),
           .is_behind = is_falling_behind_ || !serves_clients(),
-          .has_room = !is_learner_ && disk_level() == DiskSpace::Level::kEnough};
+          .has_room = !is_learner_ && has_space,
+          .is_quick = state.is_ready() && has_space};
 }
 
-PeerReadiness Replica::peer_readiness() const {
+PeerFitness Replica::peer_fitness() const {
   const std::lock_guard lock(peers_mutex_);
-  return peer_readiness_;
+  return peer_fitness_;
 }
 
-void Replica::set_peer_readiness(PeerReadiness readiness) {
+void Replica::set_peer_fitness(PeerFitness told) {
   const std::lock_guard lock(peers_mutex_);
-  peer_readiness_ = std::move(readiness);
+  told.never_leading = std::move(peer_fitness_.never_leading);
+  peer_fitness_ = std::move(told);
+}
+
+void Replica::set_never_leading(std::set<raft::NodeId> members) {
+  const std::lock_guard lock(peers_mutex_);
+  peer_fitness_.never_leading = std::move(members);
 }
 
 void Replica::AskRooms(std::function<void()> answered) const {

@@ -9,6 +9,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 
 #include "src/server/lease/lease_keeper.h"
@@ -20,7 +21,7 @@
 #include "src/server/replication/raft_loop.h"
 #include "src/server/replication/reads.h"
 #include "src/server/replication/transport.h"
-#include "src/server/rpc/peer_readiness.h"
+#include "src/server/rpc/fitness.h"
 #include "src/server/rpc/ports.h"
 #include "src/server/watch/watch_hub.h"
 
@@ -36,7 +37,6 @@ class Replica final : public NodeFacts {
     std::function<void(const absl::Status&)> store_failed;
     std::function<void(const absl::Status&)> log_failed;  // on the WAL's thread
     // In a pass of the Raft loop, which may run on an event loop's thread.
-    LeaderPace::MayLead may_lead = [](raft::NodeId /*member*/) { return true; };
     std::function<void(bool known)> leader_known;
     std::function<void(std::uint64_t id, raft::Index commit)> probed;
     std::function<void()> superseded;
@@ -80,9 +80,11 @@ class Replica final : public NodeFacts {
   void set_service(ServiceState state) { service_ = state; }
   void set_is_falling_behind(bool is_behind) { is_falling_behind_ = is_behind; }
   DiskSpace::Level disk_level() const { return storage_.disk_space()->level(); }
-  Readiness readiness() const;
-  PeerReadiness peer_readiness() const;
-  void set_peer_readiness(PeerReadiness readiness);
+  Fitness fitness() const;
+  PeerFitness peer_fitness() const;
+  // Keeps what set_never_leading was given.
+  void set_peer_fitness(PeerFitness told);
+  void set_never_leading(std::set<raft::NodeId> members);
 
   // Calls `answered`, from another thread, when the raft loop and behind it the apply loop have
   // taken this question: proof that both go round.
@@ -129,7 +131,7 @@ class Replica final : public NodeFacts {
   std::atomic<ServiceState> service_ = ServiceState{.not_ready = Outage::kBehind};
   std::atomic<bool> is_falling_behind_ = true;
   mutable std::mutex peers_mutex_;
-  PeerReadiness peer_readiness_;  // guarded by peers_mutex_
+  PeerFitness peer_fitness_;  // guarded by peers_mutex_
 };
 
 }  // namespace stele::server

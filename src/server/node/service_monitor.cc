@@ -111,7 +111,7 @@ ServiceSigns ServiceMonitor::ReadSigns() {
     if (commit.value <= applied) store_current_at_ = std::max(store_current_at_, asked_at);
   }
   std::erase_if(responses_, [&](const Response& each) { return each.commit.value <= applied; });
-  const PeerReadiness others = replica_.peer_readiness();
+  const PeerFitness others = replica_.peer_fitness();
   const DiskSpace::Level disk =
       others.AnyHasRoom() ? replica_.disk_level() : DiskSpace::Level::kEnough;
   const std::uint64_t committed = replica_.facts().commit_index;

@@ -27,25 +27,24 @@ void LinkProbes::OnProbe(raft::NodeId from, const stelepb::LinkProbe& probe, abs
   Peer& peer = found->second;
   // Of probes that arrive together, the first has waited for a retransmission.
   if (!peer.clock_offset) peer.clock_offset = absl::Microseconds(probe.sent_us()) - now;
-  peer.report = {{}, probe.is_fit(), probe.has_resigned()};
   const stelepb::LinkProbe::Readiness& told = probe.readiness();
-  peer.readiness = probe.has_readiness()
-                       ? Readiness{told.counts(), told.is_behind(), told.has_room()}
-                       : Readiness{.has_room = probe.is_fit()};
+  peer.fitness = {told.counts(), told.is_behind(), told.has_room(), probe.is_fit(),
+                  probe.has_resigned()};
+  peer.report.clear();
   peer.heard_at = now;
   for (const stelepb::LinkProbe::Link& link : probe.links()) {
-    peer.report.links[{link.member_id()}] = {absl::Microseconds(link.usual_us()),
-                                             absl::Microseconds(link.worst_us()),
-                                             link.is_steady(),
-                                             {},
-                                             link.is_to_laggard()};
+    peer.report[{link.member_id()}] = {absl::Microseconds(link.usual_us()),
+                                       absl::Microseconds(link.worst_us()),
+                                       link.is_steady(),
+                                       {},
+                                       link.is_to_laggard()};
   }
   if (!probe.has_echo_us()) return;
   if (!Works(peer, now)) {
     peer.works_since = now;
     peer.ready_at = -absl::InfiniteDuration();
   }
-  if (peer.readiness.counts) peer.ready_at = now;
+  if (peer.fitness.counts) peer.ready_at = now;
   peer.round_trips.emplace_back(now, std::clamp(now - absl::Microseconds(probe.echo_us()),
                                                 absl::ZeroDuration(), kProbeTimeMax));
   while (now - peer.round_trips.front().first > kMeanOver) peer.round_trips.pop_front();
@@ -75,25 +74,26 @@ LinkQuality LinkProbes::Measure(Peer* peer, absl::Duration now) {
           .least = least};
 }
 
-LinkProbes::Round LinkProbes::NextRound(const std::vector<raft::NodeId>& peers, MemberLinks own,
-                                        absl::Duration now, Readiness readiness) {
+LinkProbes::Round LinkProbes::NextRound(const std::vector<raft::NodeId>& peers,
+                                        const Fitness& fitness, absl::Duration now) {
   const std::lock_guard lock(mutex_);
   std::erase_if(peers_,
                 [&peers](const auto& peer) { return !std::ranges::contains(peers, peer.first); });
   Round round;
+  MemberLinks own;
   stelepb::LinkProbe probe;
   probe.set_sent_us(absl::ToInt64Microseconds(now));
-  probe.set_is_fit(own.is_fit);
-  probe.set_has_resigned(own.has_resigned);
-  probe.mutable_readiness()->set_counts(readiness.counts);
-  probe.mutable_readiness()->set_is_behind(readiness.is_behind);
-  probe.mutable_readiness()->set_has_room(readiness.has_room);
+  probe.set_is_fit(fitness.is_quick);
+  probe.set_has_resigned(fitness.has_resigned);
+  probe.mutable_readiness()->set_counts(fitness.counts);
+  probe.mutable_readiness()->set_is_behind(fitness.is_behind);
+  probe.mutable_readiness()->set_has_room(fitness.has_room);
   for (const raft::NodeId id : peers) {
     Peer& peer = peers_[id];
-    if (now - peer.heard_at < cut_after_) round.readiness.members[id] = peer.readiness;
+    if (now - peer.heard_at < cut_after_) round.fitness.members[id] = peer.fitness;
     if (!Works(peer, now)) continue;
     round.links[id] = peer.report;
-    const LinkQuality& quality = own.links[id] = Measure(&peer, now);
+    const LinkQuality& quality = own[id] = Measure(&peer, now);
     stelepb::LinkProbe::Link& link = *probe.add_links();
     link.set_member_id(id.value);
     link.set_usual_us(absl::ToInt64Microseconds(quality.usual));

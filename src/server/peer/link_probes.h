@@ -11,7 +11,7 @@
 
 #include "proto/peer.pb.h"
 #include "src/server/replication/link_choice.h"
-#include "src/server/rpc/peer_readiness.h"
+#include "src/server/rpc/fitness.h"
 
 namespace stele::server {
 
@@ -26,12 +26,12 @@ class LinkProbes {
 
   struct Round {
     LinkMap links;
-    PeerReadiness readiness;
+    PeerFitness fitness;
     std::map<raft::NodeId, stelepb::LinkProbe> probes;  // to send
   };
-  // Once in each interval. It adds the links to `own`, and forgets all but `peers`.
-  Round NextRound(const std::vector<raft::NodeId>& peers, MemberLinks own, absl::Duration now,
-                  Readiness readiness = {});
+  // Once in each interval. It forgets all but `peers`.
+  Round NextRound(const std::vector<raft::NodeId>& peers, const Fitness& fitness,
+                  absl::Duration now);
 
  private:
   // Values, each after the time at which it was taken.
@@ -42,7 +42,7 @@ class LinkProbes {
     Series peaks;  // the means that no later one has exceeded
     absl::Duration works_since;
     MemberLinks report;
-    Readiness readiness;
+    Fitness fitness;
     absl::Duration ready_at = -absl::InfiniteDuration();  // since the link has worked
     absl::Duration heard_at = -absl::InfiniteDuration();
   };

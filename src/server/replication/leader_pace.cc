@@ -64,7 +64,7 @@ bool LeaderPace::NeedsStalledDisk(absl::Duration now, const raft::Status& status
 }
 
 void LeaderPace::ChooseByLinks(absl::Duration now, const raft::Status& status,
-                               const MayLead& may_lead, const LinkMap& links, Verdict* verdict) {
+                               const PeerFitness& fitness, const LinkMap& links, Verdict* verdict) {
   const auto before = std::exchange(better_since_, {});
   if (!status.conf_state.voters_outgoing.empty()) return;
   // A snapshot slows the leader's links, and a successor would send it again from its start.
@@ -73,7 +73,7 @@ void LeaderPace::ChooseByLinks(absl::Duration now, const raft::Status& status,
     return;
   }
   for (const raft::Status::Peer& peer : status.peers) {
-    if (peer.id == status.id || peer.is_learner) continue;
+    if (peer.id == status.id || !IsFitToLead(TransferReason::kBadLinks, fitness, peer.id)) continue;
     const LinkGain gain = GainOfMove(links, status.conf_state.voters, status.id, peer.id, behind_);
     const bool is_only_faster = gain.kind == LinkGain::Kind::kFaster;
     if (gain.kind == LinkGain::Kind::kNone || (is_only_faster && status.was_chosen)) continue;
@@ -81,7 +81,8 @@ void LeaderPace::ChooseByLinks(absl::Duration now, const raft::Status& status,
     const absl::Duration since = better_since_[key] = before.contains(key) ? before.at(key) : now;
     // Proposals wait until the successor has the whole log.
     if (now - since < (is_only_faster ? kFasterFor : kReachesMoreFor) || gain < verdict->gain ||
-        LagOf(peer.match_index, now) > timeout_ || peer.is_unreachable || !may_lead(peer.id)) {
+        LagOf(peer.match_index, now) > timeout_ ||
+        ChooseLeader(TransferReason::kBadLinks, status, fitness, std::set{peer.id}) != peer.id) {
       continue;
     }
     verdict->successor = peer.id;
@@ -91,7 +92,7 @@ void LeaderPace::ChooseByLinks(absl::Duration now, const raft::Status& status,
 }
 
 LeaderPace::Verdict LeaderPace::Observe(absl::Duration now, const raft::Status& status,
-                                        bool has_backlog, const MayLead& may_lead,
+                                        bool has_backlog, const PeerFitness& fitness,
                                         bool apply_is_blocked, const LinkMap& links) {
   Record(now, status);
   const absl::Duration stall = std::min(now - applied_at_, LagOf(applied_, now));
@@ -105,7 +106,7 @@ LeaderPace::Verdict LeaderPace::Observe(absl::Duration now, const raft::Status& 
   const bool is_urgent = holds_clients_up || lag > kHungLag * timeout_ ||
                          (stall > stall_max && applied_ < status.hard_state.commit);
   if (!is_urgent && lag <= kHarmlessLag * timeout_) {
-    ChooseByLinks(now, status, may_lead, links, &verdict);
+    ChooseByLinks(now, status, fitness, links, &verdict);
     return verdict;
   }
   better_since_.clear();
@@ -117,17 +118,13 @@ LeaderPace::Verdict LeaderPace::Observe(absl::Duration now, const raft::Status& 
 
   const absl::Duration fast_since =
       now - (is_urgent ? std::max(lag, timeout_) : kFastFor * timeout_);
-  raft::Index best_match;
+  std::set<raft::NodeId> fast;
   for (const raft::Status::Peer& peer : status.peers) {
-    if (peer.id == status.id || peer.is_learner || !peer.recently_active) continue;
     const auto slow = last_slow_at_.find(peer.id);
     const bool is_fast = slow == last_slow_at_.end() || slow->second < fast_since;
-    if (!is_fast || peer.is_unreachable || peer.match_index <= best_match || !may_lead(peer.id)) {
-      continue;
-    }
-    verdict.successor = peer.id;
-    best_match = peer.match_index;
+    if (is_fast && peer.match_index.value > 0) fast.insert(peer.id);
   }
+  verdict.successor = ChooseLeader(TransferReason::kSlowDisk, status, fitness, fast);
   if (verdict.successor != raft::kNoNode) next_attempt_at_ = now + kRetryAfter * timeout_;
   return verdict;
 }

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <deque>
-#include <functional>
 #include <map>
 #include <set>
 #include <utility>
@@ -11,6 +10,7 @@
 
 #include "absl/time/time.h"
 #include "src/raft/raw_node.h"
+#include "src/server/replication/leader_choice.h"
 #include "src/server/replication/link_choice.h"
 
 namespace stele::server {
@@ -24,14 +24,13 @@ class LeaderPace {
     bool is_stalled = false;
     LinkGain gain = {};  // none if the disk is the reason
   };
-  using MayLead = std::function<bool(raft::NodeId)>;
 
   explicit LeaderPace(absl::Duration election_timeout) : timeout_(election_timeout) {}
 
   // Call it several times per election timeout. `has_backlog`: the unsynced entries approach the
   // bound at which the leader accepts no more.
   Verdict Observe(absl::Duration now, const raft::Status& status, bool has_backlog,
-                  const MayLead& may_lead, bool apply_is_blocked = false,
+                  const PeerFitness& fitness, bool apply_is_blocked = false,
                   const LinkMap& links = {});
   // Whether a majority of `voters` would need a member that responds, but whose disk is more than
   // an election timeout behind those of today's majority.
@@ -45,7 +44,7 @@ class LeaderPace {
   };
 
   void Record(absl::Duration now, const raft::Status& status);
-  void ChooseByLinks(absl::Duration now, const raft::Status& status, const MayLead& may_lead,
+  void ChooseByLinks(absl::Duration now, const raft::Status& status, const PeerFitness& fitness,
                      const LinkMap& links, Verdict* verdict);
   // The age of the first entry after `index`; zero if there is none.
   absl::Duration LagOf(raft::Index index, absl::Duration now) const;

@@ -30,8 +30,8 @@ class RoundTrips {
 const LinkQuality* FindLink(const LinkMap& map, raft::NodeId from, raft::NodeId to) {
   const auto member = map.find(from);
   if (member == map.end()) return nullptr;
-  const auto link = member->second.links.find(to);
-  return link == member->second.links.end() ? nullptr : &link->second;
+  const auto link = member->second.find(to);
+  return link == member->second.end() ? nullptr : &link->second;
 }
 
 }  // namespace
@@ -41,8 +41,7 @@ LinkGain GainOfMove(const LinkMap& map, const std::vector<raft::NodeId>& voters,
                     const std::set<raft::NodeId>& behind) {
   constexpr absl::Duration kSavedMin = absl::Milliseconds(10);
   const LinkQuality* const between = FindLink(map, leader, candidate);
-  if (between == nullptr || !map.contains(candidate) || !map.at(candidate).is_fit) return {};
-  if (map.at(candidate).has_resigned && !Planted(Mutation::kMovesAgain)) return {};
+  if (between == nullptr || !map.contains(candidate)) return {};
   // The candidate at its worst must beat the leader as it usually is, so that chance moves nothing.
   RoundTrips now;
   RoundTrips then;

@@ -20,11 +20,8 @@ struct LinkQuality {
   bool is_to_laggard = false;  // the member at its end has not been ready for some seconds
 };
 
-struct MemberLinks {
-  std::map<raft::NodeId, LinkQuality> links;  // those that work in both directions
-  bool is_fit = true;         // it is in service, and its disk is neither slow nor full
-  bool has_resigned = false;  // it has given leadership away in the last minutes
-};
+// Those that work in both directions, by the member at their end.
+using MemberLinks = std::map<raft::NodeId, LinkQuality>;
 
 // This member, and those that it hears from.
 using LinkMap = std::map<raft::NodeId, MemberLinks>;

@@ -178,7 +178,8 @@ bool RaftLoop::IsFull() const {
 }
 
 absl::Status RaftLoop::FullError() const {
-  return options_.another_has_room() ? storage::NotServingError() : options_.no_space_error();
+  return options_.peer_fitness().AnyHasRoom() ? storage::NotServingError()
+                                              : options_.no_space_error();
 }
 
 bool RaftLoop::IsWalHung() const {
@@ -189,8 +190,9 @@ bool RaftLoop::IsWalHung() const {
 bool RaftLoop::IsDispensable() const {
   const raft::Status status = node_->GetStatus();
   const std::vector<raft::NodeId>& voters = status.conf_state.voters;
+  const PeerFitness fitness = options_.peer_fitness();
   const auto others = std::ranges::count_if(
-      voters, [&](raft::NodeId id) { return id != status.id && !options_.is_behind(id); });
+      voters, [&](raft::NodeId id) { return id != status.id && !fitness.IsBehind(id); });
   return 2 * others > std::ssize(voters);
 }
 
@@ -205,8 +207,8 @@ void RaftLoop::WatchPace() {
   facts_.wal_is_behind = is_hung || (has_backlog && wal_.is_busy() &&
                                      ticked_ - wal_job_began_ > options_.election_timeout);
   if (!pace_ || !node_->IsLeader()) return;
-  const LeaderPace::Verdict verdict = pace_->Observe(ticked_, node_->GetStatus(), has_backlog,
-                                                     options_.may_lead, apply_is_blocked, *links_);
+  const LeaderPace::Verdict verdict = pace_->Observe(
+      ticked_, node_->GetStatus(), has_backlog, options_.peer_fitness(), apply_is_blocked, *links_);
   facts_.leader_is_stalled = verdict.is_stalled;
   if (verdict.successor == raft::kNoNode) return;
   spdlog::warn("{}: transferring leadership to member {:x}", ReasonToTransfer(verdict.gain),

@@ -165,17 +165,13 @@ class RaftLoop final : public Pump {
     // While the WAL is full, or this (may be empty) says so, nothing new is taken: proposals are
     // refused, appends of the leader are not heard. Votes and reads go on.
     std::function<bool()> disk_exhausted = {};
-    // If so, those refusals send clients to another member.
-    std::function<bool()> another_has_room = [] { return false; };
     std::function<absl::Status()> no_space_error = storage::NoSpaceError;
-    // Whether another member has said that it does not keep up.
-    std::function<bool(raft::NodeId)> is_behind = [](raft::NodeId /*id*/) { return false; };
+    std::function<PeerFitness()> peer_fitness = [] { return PeerFitness(); };
     // With so many bytes of entries unsynced, further ones wait.
     std::uint64_t unsynced_bytes_max = std::uint64_t{64} << 20U;
     // The same for committed entries that wait for apply, because the log keeps them in memory.
     std::uint64_t unapplied_bytes_max = std::uint64_t{48} << 20U;
     std::function<bool()> apply_is_blocked = [] { return false; };
-    LeaderPace::MayLead may_lead = [](raft::NodeId /*member*/) { return true; };
     raft::Mutation mutation = raft::Mutation::kNone;  // a planted bug, for tests
   };
   struct RoleChange {

@@ -117,6 +117,16 @@ class SparesTest(SecureTest):
             "move-leader", f"{self.listed()[first.name]['ID']:x}",
             f"--endpoints={second.address},{third.address}", code=1))
 
+    def test_a_removed_leader_passes_over_the_members_that_never_lead(self):
+        first = self.init()
+        others = [self.joiner(None, "--never-lead").start().ready() for _ in range(3)]
+        last = self.joiner().start().ready()
+        self.await_voters(first, *others, last)
+        first.wait_until("were marked", lambda: self.stele("cluster", "show").count(" no\n") == 3)
+        ids = {name: f"{member['ID']:x}" for name, member in self.listed().items()}
+        self.stele("member", "remove", ids[first.name], files=last.root_files)
+        self.assertIn(f"transferring leadership to member {ids[last.name]}", first.log())
+
 
 if __name__ == "__main__":
     SecureTest.server = os.path.abspath(sys.argv[2])

@@ -28,7 +28,7 @@ class Scene {
     return *this;
   }
   Scene& Behind(std::uint64_t id) {
-    facts_.readiness.members[{id}].counts = false;
+    facts_.fitness.members[{id}].counts = false;
     return *this;
   }
   Scene& Lenient() {
@@ -210,33 +210,6 @@ TEST(MemberRulesTest, NothingChangesInAJointConfig) {
   scene.Voter(1).Voter(2);
   scene.raft().conf_state.voters_outgoing = {{1}};
   EXPECT_TRUE(absl::IsAborted(scene.Plan(RemoveOf(2)).status()));
-}
-
-TEST(MemberRulesTest, TheBestSuccessorIsTheFurthestLivingVoter) {
-  Scene scene;
-  scene.Voter(1).Voter(2).Voter(3).Learner(4, 9'999);
-  scene.raft().peers[2].match_index = {2000};
-  EXPECT_EQ(BestSuccessor(scene.raft()).value, 3U);
-  scene.raft().peers[2].recently_active = false;
-  EXPECT_EQ(BestSuccessor(scene.raft()).value, 2U);
-  EXPECT_EQ(BestSuccessor(Scene().Voter(1).Learner(2, 9'999).raft()), raft::kNoNode);
-}
-
-TEST(MemberRulesTest, AVoterWhoseConnectionIsLostIsNoSuccessor) {
-  Scene scene;
-  scene.Voter(1).Voter(2).Voter(3);
-  scene.raft().peers[1].is_unreachable = true;
-  EXPECT_EQ(BestSuccessor(scene.raft()).value, 3U);
-  scene.raft().peers[2].is_unreachable = true;
-  EXPECT_EQ(BestSuccessor(scene.raft()), raft::kNoNode);
-}
-
-TEST(MemberRulesTest, OfEqualVotersTheOneThatAnswersHeartbeatsSucceeds) {
-  Scene scene;
-  scene.Voter(1).Voter(2).Voter(3);
-  scene.raft().peers[1].acked_round = 7;
-  scene.raft().peers[2].acked_round = 9;
-  EXPECT_EQ(BestSuccessor(scene.raft()).value, 3U);
 }
 
 TEST(MemberRemovalTest, DoesNotRelyOnAVoterThatCatchesUp) {

@@ -76,12 +76,12 @@ TEST(LeaderPaceTest, TransfersOnlyWhenThatHelps) {
   };
   for (const PaceCase& each : cases) {
     LeaderPace pace(absl::Seconds(1));
-    const auto may_lead = [&each](raft::NodeId id) { return id.value != each.never_leads; };
+    const PeerFitness fitness = {.never_leading = {raft::NodeId{each.never_leads}}};
     LeaderPace::Verdict verdict;
     int step = 0;
     while (verdict.successor == raft::kNoNode && ++step < 900) {
       verdict = pace.Observe(step * absl::Milliseconds(100), StatusAt(each, step), each.has_backlog,
-                             may_lead);
+                             fitness);
     }
     EXPECT_EQ(verdict.successor.value, each.successor) << each.name;
     EXPECT_EQ(step % 900, each.step) << each.name;
@@ -95,8 +95,7 @@ TEST(LeaderPaceTest, ANewMajorityMustNotNeedAStalledDisk) {
     raft::Status status;
     for (int step = 1; step <= 130; ++step) {
       status = StatusAt({"", disks, 0}, step);
-      pace.Observe(step * absl::Milliseconds(100), status, false,
-                   [](raft::NodeId) { return true; });
+      pace.Observe(step * absl::Milliseconds(100), status, false, {});
     }
     return pace.NeedsStalledDisk(absl::Seconds(13), status, voters);
   };
@@ -112,8 +111,7 @@ TEST(LeaderPaceTest, IsStalledWhileNothingCommits) {
   LeaderPace pace(absl::Seconds(1));
   for (int step = 1; step < 200; ++step) {
     const LeaderPace::Verdict verdict =
-        pace.Observe(step * absl::Milliseconds(100), StatusAt(each, step), false,
-                     [](raft::NodeId) { return true; });
+        pace.Observe(step * absl::Milliseconds(100), StatusAt(each, step), false, {});
     EXPECT_EQ(verdict.is_stalled, step > 111 && step < 150) << step;
   }
 }

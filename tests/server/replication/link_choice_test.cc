@@ -22,6 +22,7 @@ class ModelledLinks {
     for (std::uint64_t id = 1; id <= voters; ++id) {
       status.conf_state.voters.push_back({id});
       status.peers.emplace_back().id = {id};
+      status.peers.back().recently_active = true;
       probes_.try_emplace({id}, raft::NodeId{id}, absl::Seconds(2));
     }
     Run(10, [](auto, auto) { return 0; });
@@ -31,31 +32,30 @@ class ModelledLinks {
   std::uint64_t Run(int seconds, const Delay& delay) {
     for (const absl::Duration end = now_ + absl::Seconds(seconds); now_ < end;) {
       now_ += kLinkProbeInterval;
-      const auto may_lead = [this](raft::NodeId id) { return id.value != never_leads; };
-      const auto verdict = pace_.Observe(now_, status, false, may_lead, false, Exchange(delay));
+      LinkProbes::Round round = Exchange(delay);
+      round.fitness.never_leading = {raft::NodeId{never_leads}};
+      const auto verdict = pace_.Observe(now_, status, false, round.fitness, false, round.links);
       if (verdict.successor != raft::kNoNode) return verdict.successor.value;
     }
     return 0;
   }
 
   raft::Status status;
-  std::map<std::uint64_t, MemberLinks> own;
+  std::map<std::uint64_t, Fitness> own;
   std::uint64_t never_leads = 0;
-  std::uint64_t is_behind = 0;
 
  private:
-  LinkMap Exchange(const Delay& delay) {
+  LinkProbes::Round Exchange(const Delay& delay) {
     for (; !sent_.empty() && sent_.begin()->first <= now_; sent_.erase(sent_.begin())) {
       const auto& [from, to, probe] = sent_.begin()->second;
       probes_.at(to).OnProbe(from, probe, ClockOf(to, sent_.begin()->first));
     }
-    LinkMap of_leader;
+    LinkProbes::Round of_leader;
     for (auto& [id, probes] : probes_) {
       std::vector<raft::NodeId> peers = status.conf_state.voters;
       std::erase(peers, id);
-      const LinkProbes::Round round = probes.NextRound(peers, own[id.value], ClockOf(id, now_),
-                                                       {.counts = id.value != is_behind});
-      if (id == status.id) of_leader = round.links;
+      const LinkProbes::Round round = probes.NextRound(peers, own[id.value], ClockOf(id, now_));
+      if (id == status.id) of_leader = round;
       for (const auto& [to, probe] : round.probes) {
         const int ms = delay(id.value, to.value);
         if (ms >= 0) sent_.insert({now_ + absl::Milliseconds(ms), {id, to, probe}});
@@ -98,11 +98,12 @@ TEST(LinkChoiceTest, RespectsTheOperatorAndTheCandidate) {
   const std::function<void(ModelledLinks&)> obstacles[] = {
       [](auto& links) { links.status.was_chosen = true; },
       [](auto& links) { links.own[3].has_resigned = true; },
-      [](auto& links) { links.own[3].is_fit = false; }, [](auto& links) { links.never_leads = 3; }};
+      [](auto& links) { links.own[3].is_quick = false; },
+      [](auto& links) { links.never_leads = 3; }};
   for (int i = 0; i < 4; ++i) {
     ModelledLinks links(3);
     obstacles[i](links);
-    links.own[2].is_fit = false;
+    links.own[2].is_quick = false;
     EXPECT_EQ(links.Run(40, LinksOf(1, 100)), 0U) << i;
     EXPECT_EQ(links.Run(10, FromLeaderToSecond(-1)), i == 0 ? 3U : 0U) << i;
   }
@@ -122,7 +123,7 @@ TEST(LinkChoiceTest, DoesNotMoveBackForAVoterWhoseLinksAreAllBad) {
 
 TEST(LinkChoiceTest, DoesNotMoveForAMemberThatCatchesUp) {
   ModelledLinks by_log(3);
-  by_log.is_behind = 2;
+  by_log.own[2].counts = false;
   EXPECT_EQ(by_log.Run(60, FromLeaderToSecond(-1)), 0U);
   ModelledLinks by_snapshot(3);
   by_snapshot.status.peers[1].progress = raft::ProgressState::kSnapshot;

@@ -45,6 +45,7 @@ class SpareHistory {
       site_.ledger().CheckComplete(name, site_.ledger().CheckState(name, *ViewAt(machine)));
     }
     tally_["members replaced"] += ViewAt(site_.machines().front())->RemovedMembers().size();
+    if (never_leads_ != nullptr) PassOverTheMemberThatNeverLeads();
   }
 
  private:
@@ -80,7 +81,8 @@ class SpareHistory {
       machine->flags().others.push_back(absl::StrCat("--zone=", random_.Pick({"a", "b", "c"})));
     }
     if (random_.Chance(0.3)) {
-      all[random_.Below(all.size())]->flags().others.emplace_back("--never-lead");
+      never_leads_ = all[random_.Below(all.size())];
+      never_leads_->flags().others.emplace_back("--never-lead");
     }
     for (Machine* machine : founders) {
       machine->flags().initial_cluster = InitialClusterOf(founders);
@@ -143,6 +145,29 @@ class SpareHistory {
     }
     if (!ViewAt(site_.machines().front())->RemovedMembers().empty()) {
       throw Violation("eager: a rolling restart has replaced a member");
+    }
+  }
+
+  // REQUIRES: all members are ready.
+  void PassOverTheMemberThatNeverLeads() {
+    Machine* const leader = Leader();
+    if (leader == never_leads_) throw Violation("--never-lead: the member keeps leading");
+    const server::RaftFacts& facts = never_leads_->daemon()->member().replica().facts();
+    const std::uint64_t transfers = facts.transfers;
+    server::ClusterMember* const member = &leader->daemon()->member();
+    if (const double way = random_.Fraction(); way < 1.0 / 3) {
+      ++tally_["action: stop the leader beside --never-lead"];
+      site_.Stop(leader);
+    } else if (way < 2.0 / 3) {
+      ++tally_["action: remove the leader beside --never-lead"];
+      site_.RemoveMember(leader, member->replica().member_id());
+    } else {
+      ++tally_["action: the leader cannot serve beside --never-lead"];
+      leader->daemon()->Post([member] { member->leadership().LetAnotherLead("simulated"); });
+    }
+    site_.RunFor(2 * kSecond);
+    if (facts.is_leader || facts.transfers != transfers) {
+      throw Violation("--never-lead: the member was chosen although another was fit");
     }
   }
 
@@ -283,6 +308,7 @@ class SpareHistory {
   Site& site_;
   Tally& tally_;
   const int voters_;
+  Machine* never_leads_ = nullptr;
   const bool restarts_in_turn_ = random_.Chance(0.1);
   // After a power cut, a member stays silent for up to 10 s, until a keepalive fails.
   const Micros period_ = (restarts_in_turn_ ? 14 : random_.Between(4, 7)) * kSecond;
