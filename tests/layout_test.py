@@ -6,8 +6,7 @@ import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 # Several of these form one library, so CMake does not list them all.
-STORAGE = ["wal", "engine", "auth", "mvcc", "tables", "state_machine", "etcd", "backup", "member",
-           "archive"]
+STORAGE = ["wal", "engine", "auth", "mvcc", "tables", "state_machine", "etcd", "backup", "member"]
 
 
 def subdirectories(folder):
@@ -15,10 +14,16 @@ def subdirectories(folder):
     return [f"{folder}/{name}/" for name in re.findall(r"add_subdirectory\((\w+)\)", text)]
 
 
+def features():
+    text = (ROOT / "src/features/CMakeLists.txt").read_text()
+    return [f"src/features/{name}/" for name in re.search(r"set\(features (.*)\)", text)[1].split()]
+
+
 def folder_order():
     nested = {"src/base/": ["src/base/", *subdirectories("src/base")],
               "src/storage/": ["src/storage/", *(f"src/storage/{name}/" for name in STORAGE)],
               "src/server/": [*subdirectories("src/server"), "src/server/main.cc"],
+              "src/features/": [*features(), "src/features/features.cc"],
               "src/command/": ["src/command/", *subdirectories("src/command")],
               "src/fleet/": subdirectories("src/fleet"),
               "src/stele/": [*subdirectories("src/stele"), "src/stele/extensions.",
@@ -30,6 +35,8 @@ def folder_order():
 # below src/ gives the pattern for all that it may include.
 BASE = "base/[^/]+$"
 COMMANDS = f"command/[^/]+$|client/|base/(pki|status|text)/|{BASE}"
+# A feature knows its member only by member.h.
+KERNEL = "(?!base/http/|server/node/|server/member/cluster_member)(raft|base|storage|server)/"
 ALLOWED = {
     "base/text/": "base/text/",
     "base/status/": f"base/(status|text)/|{BASE}",
@@ -37,16 +44,22 @@ ALLOWED = {
     "base/http/": f"base/http/|{BASE}",
     "base/curl/": "base/curl/",
     "storage/state_machine/apply_access": f"storage/|raft/|base/pki/|{BASE}",
-    "storage/(?!member/|archive/)": f"storage/|raft/|{BASE}",
-    "storage/|server/": "(?!base/http/)",
+    "storage/(?!member/)": f"storage/|raft/|{BASE}",
+    "storage/|server/": "(?!base/(http|curl)/)",
+    "features/backup/archive/": "features/backup/archive/|storage/|raft/|base/(?!http/)",
+    "features/pods/": f"features/(pods|backup)/|{KERNEL}",
+    "features/follow/": f"features/(follow|backup/archive)/|{KERNEL}",
+    **{folder[4:]: f"{folder[4:]}|{KERNEL}" for folder in features()
+       if folder not in ("src/features/pods/", "src/features/follow/")},
+    "features/": r"features/\w+/feature\.h",
     "client/": f"client/|{BASE}",
     "command/.*/": f"command/|base/curl/|{COMMANDS}",
     "command/": COMMANDS,
     "fleet/": "fleet/|command/|client/|base/|raft/check.h",
     "stele/values/": "stele/values/|base/text/",
     "stele/(history|status|etcd)/": f"stele/|{COMMANDS}",
-    "stele/offline/": f"stele/offline/|storage/|{COMMANDS}",
-    "stele/backup/": f"stele/|storage/(?!member/)|{COMMANDS}",
+    "stele/offline/": f"stele/offline/|storage/|features/backup/archive/|{COMMANDS}",
+    "stele/backup/": f"stele/|storage/(?!member/)|features/backup/archive/|{COMMANDS}",
     "stele/fleet/": f"stele/|fleet/|command/|base/http/|{COMMANDS}",
     "stele/": f"stele/|command/|base/http/|raft/check.h|{COMMANDS}",
 }
@@ -77,12 +90,32 @@ def violations(sources):
     return found
 
 
+def kernel_files():
+    """What steled needs without any feature: these folders, and all that they include. A header
+    brings the source file of its name."""
+    whole = ["raft", "server", *(f"storage/{name}" for name in STORAGE[:STORAGE.index("etcd")])]
+    waiting = [path for folder in whole for path in (ROOT / "src" / folder).rglob("*")
+               if path.suffix in (".h", ".cc")]
+    found = set()
+    while waiting:
+        if (path := waiting.pop()) not in found and path.exists():
+            found.add(path)
+            included = re.findall(r'^#include "(src/.*)"', path.read_text(), re.M)
+            waiting += [path.with_suffix(".cc"), *(ROOT / name for name in included)]
+    return found
+
+
 class LayoutTest(unittest.TestCase):
     def test_includes_point_one_way(self):
         sources = {str(path.relative_to(ROOT)): path.read_text()
                    for path in (ROOT / "src").rglob("*") if path.suffix in (".h", ".cc")}
         self.assertIn("src/server/main.cc", sources)
         self.assertEqual(violations(sources), [])
+
+    def test_the_kernel_stays_small(self):
+        files = kernel_files()
+        self.assertIn(ROOT / "src/storage/member/data_dir.cc", files)
+        self.assertLessEqual(sum(path.read_text().count("\n") for path in files), 85_000)
 
     def test_every_folder_of_storage_has_a_place(self):
         folders = [path.name for path in (ROOT / "src/storage").iterdir() if path.is_dir()]
@@ -98,6 +131,10 @@ class LayoutTest(unittest.TestCase):
 
     def test_violations_are_found(self):
         for path, included in [("src/server/api/kv.cc", "src/server/node/node.h"),
+                               ("src/server/node/node.cc", "src/features/pki/feature.h"),
+                               ("src/features/spares/spares.cc", "src/features/pki/rotation.h"),
+                               ("src/features/pki/feature.cc", "src/server/node/security.h"),
+                               ("src/stele/backup/verify.cc", "src/features/backup/archiver.h"),
                                ("src/raft/core.cc", "src/storage/wal/log_store.h"),
                                ("src/client/client.cc", "src/server/rpc/call.h"),
                                ("src/fleet/model/job.cc", "src/storage/wal/log_store.h"),

@@ -13,7 +13,7 @@
 
 #include "src/server/api/method_rows.h"
 #include "src/server/front/http_routes.h"
-#include "src/server/node/replica.h"
+#include "src/server/member/replica.h"
 #include "src/server/peer/peer_network.h"
 #include "src/server/watch/watch_service.h"
 #include "src/storage/posix_file_system.h"

@@ -12,18 +12,21 @@ endif()
 # name, rename it or take one of them out. A program that needs one part links the whole unit.
 stele_joint_unit(disk log file_system engine_rocks)
 stele_joint_unit(store store backup sha256 etcd_data)
-stele_joint_unit(replay member_hot archive_hot)
 stele_joint_unit(network front metrics runtime)
-stele_joint_unit(requests api audit auth lease quota replication rpc)
+stele_joint_unit(requests api audit auth lease replication rpc)
 stele_joint_unit(streams watch gateway api:auth auth:field_rows)
-stele_joint_unit(node node peer tls gateway:json_transcoder)
+stele_joint_unit(node cluster_member peer tls gateway:json_transcoder)
 stele_joint_unit(support pki curl text text_files)
-stele_joint_unit(files member archive backup_state etcd_data_cold)
-stele_joint_unit(cluster node_cold node_cold:join_port api_cold:auth api_cold:election enrolment
-  follow follow:grpc_source membership peer_cold recovery)
-stele_joint_unit(operations api_cold follow:forwarder maintenance monitoring import
-  server_backup tls_cold:self_signed)
-stele_joint_unit(startup flags start monitoring:health_checks node_cold:cluster_join tls_cold)
+stele_joint_unit(files member backup_state etcd_data_cold)
+stele_joint_unit(cluster cluster_member_cold node api_cold:auth api_cold:election membership peer_cold
+  recovery)
+stele_joint_unit(operations api_cold maintenance monitoring tls_cold:self_signed)
+stele_joint_unit(startup flags start monitoring:health_checks cluster_member_cold:cluster_join tls_cold)
+# No unit has code of both the kernel and a feature, so that the kernel links alone.
+stele_joint_unit(hot_features feature_quota feature_follow_hot:forwarder)
+stele_joint_unit(following feature_pki feature_follow feature_follow:grpc_source)
+stele_joint_unit(features features feature_backup feature_follow:forwarder feature_import feature_pods
+  feature_quota_cold feature_spares)
 stele_joint_unit(command command checks discovery join_calls records system)
 stele_joint_unit(commands status backup_commands cluster_commands console delivery follow_commands
   history_commands history_plans offline quota_commands service_commands supervisor values)
@@ -52,11 +55,11 @@ set(cold_headers <fstream> <future> <iostream> <random> <absl/strings/str_format
 set(header_libraries stele_proto stele_cluster_proto spdlog::spdlog)
 
 stele_header_set(stele_hot_headers
-  FOLDERS "src/server|src/storage/(backup|etcd|member|state_machine)|bench/paths|tests/sim/"
+  FOLDERS "src/server|src/features|src/storage/(backup|etcd|member|state_machine)|bench/paths|tests/sim/"
   HEADERS ${common_headers} ${server_headers} <src/server/rpc/ports.h>
   LIBS ${header_libraries})
 stele_header_set(stele_server_headers COLD
-  FOLDERS "src/base/(curl|pki|status|text)|src/(server|storage)"
+  FOLDERS "src/base/(curl|pki|status|text)|src/(features|server|storage)"
   HEADERS ${common_headers} ${server_headers} ${cold_headers}
           <src/server/api/client_methods.h> <src/server/front/front.h>
           <src/server/replication/apply_loop.h> <src/server/replication/raft_loop.h>

@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 #include <csignal>
 #include <cstdio>
@@ -20,10 +21,8 @@
 
 #include "absl/time/clock.h"
 #include "spdlog/spdlog.h"
-#include "src/server/enrolment/secure_start.h"
 #include "src/server/flags/command_line.h"
 #include "src/server/front/grpc_headers.h"
-#include "src/server/import/import_check.h"
 #include "src/server/node/node.h"
 #include "src/server/node/start_phases.h"
 #include "src/server/runtime/logging.h"
@@ -157,15 +156,6 @@ constexpr absl::Duration kStopPatience = absl::Seconds(20);
   std::_Exit(0);  // as process 1, which ignores it: a container that was stopped has not failed
 }
 
-int ReportImport(const stele::server::CommandLine& command_line) {
-  stele::storage::PosixFileSystem fs;
-  stele::server::LocalDisk disk(&fs);
-  const stele::server::ImportReport report =
-      stele::server::CheckImport(&disk, command_line.options, command_line.warnings);
-  std::fputs(report.text.c_str(), stdout);
-  return report.passed ? 0 : 1;
-}
-
 // Whether this process took the place of an earlier one (Replacement). Marks the next one so.
 bool TakeRestartMark() {
   constexpr char kVariable[] = "_STELED_PID";
@@ -234,11 +224,12 @@ int EndRemoved(stele::server::Node& node, const stele::server::Options& options,
     replacement.Ask();
   }
   // A member that was stopped while it asked to return needs its keys at the next start.
-  return ReportRemoval(StopAsked() ? node.RemovedMessage() : node.EraseKeys(), options);
+  return ReportRemoval(StopAsked() ? node.RemovedMessage() : node.LeaveForGood(), options);
 }
 
 struct Daemon {
-  stele::server::Configuration configuration;
+  stele::server::Features features = stele::server::MakeFeatures();  // until the node has them
+  stele::server::Options options;
   std::optional<stele::server::Node> node;  // exists from the phase `open` on
 };
 
@@ -251,25 +242,28 @@ absl::Status Start(const stele::server::Options& flags, Replacement* replacement
     report.Turn(activity, advances);
     return StopAsked();
   };
-  const auto make_member = [&](stele::server::Configuration configuration,
+  const auto make_member = [&](stele::server::Options options,
                                const std::function<bool()>& give_up) {
-    daemon->configuration = std::move(configuration);
-    stele::server::Node& node = daemon->node.emplace(&daemon->configuration.options, &host,
-                                                     daemon->configuration.pki.get());
+    daemon->options = std::move(options);
+    stele::server::Node& node =
+        daemon->node.emplace(&daemon->options, &host, std::move(daemon->features));
     // Sent to the main thread, because the kernel would merge a signal for the process with a
     // supervisor's. That one must stay pending, or the member would return instead of stopping.
     node.lifecycle().set_on_removed([] { tgkill(getpid(), getpid(), SIGTERM); });
     node.lifecycle().set_start_over([replacement] { replacement->Ask(); });
     return node.MakeMember(give_up);
   };
-  return stele::server::StartMember(flags, {&host, &files, is_stop_asked, make_member,
-                                            [daemon] { return daemon->node->ServePeers(); },
-                                            [daemon] { return daemon->node->ServeClients(); }});
+  return stele::server::StartMember(flags,
+                                    {&host, &files, is_stop_asked, &daemon->features, make_member,
+                                     [daemon] { return daemon->node->ServePeers(); },
+                                     [daemon] { return daemon->node->ServeClients(); }});
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
+  Daemon daemon;
+  stele::server::AddFlagsOf(daemon.features);
   absl::StatusOr<stele::server::CommandLine> command_line =
       stele::server::ParseCommandLine(std::vector<std::string>(argv + 1, argv + argc),
                                       ReadEnvironment(), stele::server::BehaviorOf(argv[0]));
@@ -278,8 +272,8 @@ int main(int argc, char** argv) {
     std::fputs(command_line->text.c_str(), stdout);
     return 0;
   }
-  if (command_line->outcome == stele::server::CommandLineOutcome::kCheckImport) {
-    return ReportImport(*command_line);
+  if (command_line->outcome == stele::server::CommandLineOutcome::kRunCommand) {
+    return command_line->command(command_line->text, command_line->options, command_line->warnings);
   }
   // Only a start by the operator or the supervisor forces a new cluster again.
   if (TakeRestartMark()) command_line->options.force_new_cluster_at_every_start = false;
@@ -291,17 +285,18 @@ int main(int argc, char** argv) {
 
   if (absl::Status status = BeginLog(*command_line); !status.ok()) return RefuseOptions(status);
   static Replacement replacement(argv);
-  Daemon daemon;
   // Only now that signals wait: an import and the resolver may take their time.
   const absl::Status status = Start(command_line->options, &replacement, &daemon);
   if (!daemon.node) {
     if (absl::IsCancelled(status)) DieOf(PendingStopSignal());
     const std::string message = Describe(command_line->options, status);
-    return status == stele::server::ErasedError() ? ReportRemoval(message, command_line->options)
-                                                  : FailToStart(message);
+    const auto is_removal = [&status](const auto& feature) { return feature->IsRemoval(status); };
+    return std::ranges::any_of(daemon.features, is_removal)
+               ? ReportRemoval(message, command_line->options)
+               : FailToStart(message);
   }
   stele::server::Node& node = *daemon.node;
-  const stele::server::Options& options = daemon.configuration.options;
+  const stele::server::Options& options = daemon.options;
   if (!node.lifecycle().raft_runs()) {
     if (node.lifecycle().starts_over()) replacement.Ask();
     if (absl::IsCancelled(status)) DieOf(PendingStopSignal());
@@ -331,7 +326,7 @@ int main(int argc, char** argv) {
   if (is_asked_to_stop) {
     spdlog::info("received signal {}, shutting down", signal_number);
     stele::server::NotifyServiceManager("STOPPING=1");
-    node.LeaveIfScaledDown();
+    node.OnStopAsked();
   }
   static std::atomic<bool> may_return = false;
   EndAtTheLatest(kStopPatience, signal_number, node.lifecycle().removed(), &may_return);

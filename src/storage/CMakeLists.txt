@@ -11,4 +11,3 @@ add_subdirectory(state_machine)  # one library with auth, mvcc and tables
 add_subdirectory(etcd)
 add_subdirectory(backup)
 add_subdirectory(member)
-add_subdirectory(archive)

@@ -1,11 +1,11 @@
-#include "src/storage/archive/catalog.h"
+#include "src/features/backup/archive/catalog.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <string>
 
-#include "src/storage/archive/losses.h"
+#include "src/features/backup/archive/losses.h"
 
 namespace stele::archive {
 namespace {

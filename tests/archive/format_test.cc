@@ -4,10 +4,10 @@
 #include <optional>
 #include <string>
 
-#include "src/storage/archive/envelope.h"
-#include "src/storage/archive/location.h"
-#include "src/storage/archive/s3_credentials.h"
-#include "src/storage/archive/s3_listing.h"
+#include "src/features/backup/archive/envelope.h"
+#include "src/features/backup/archive/location.h"
+#include "src/features/backup/archive/s3_credentials.h"
+#include "src/features/backup/archive/s3_listing.h"
 #include "src/storage/wal/crc32c.h"
 #include "src/storage/wal/fixed_codec.h"
 

@@ -1,11 +1,11 @@
-#include "src/storage/archive/lineage.h"
+#include "src/features/backup/archive/lineage.h"
 
 #include <gtest/gtest.h>
 
 #include <string>
 #include <vector>
 
-#include "src/storage/archive/time_search.h"
+#include "src/features/backup/archive/time_search.h"
 
 namespace stele::archive {
 namespace {

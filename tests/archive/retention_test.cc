@@ -1,4 +1,4 @@
-#include "src/storage/archive/retention.h"
+#include "src/features/backup/archive/retention.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "src/storage/archive/succession.h"
+#include "src/features/backup/archive/succession.h"
 
 #include <gtest/gtest.h>
 

@@ -6,11 +6,11 @@
 #include <vector>
 
 #include "absl/strings/str_split.h"
+#include "src/features/backup/archive/archive.h"
+#include "src/features/backup/archive/retention.h"
+#include "src/features/backup/archive/s3_listing.h"
+#include "src/features/backup/archive/succession.h"
 #include "src/raft/check.h"
-#include "src/storage/archive/archive.h"
-#include "src/storage/archive/retention.h"
-#include "src/storage/archive/s3_listing.h"
-#include "src/storage/archive/succession.h"
 #include "tests/fuzz/fuzz_target.h"
 
 namespace stele::archive {

@@ -16,15 +16,14 @@ stele_test(stele_server_test
     metrics/meters_test.cc monitoring/recent_timings_test.cc
     peer/admission_test.cc peer/codec_test.cc peer/history_conflict_test.cc peer/peer_gate_test.cc
     peer/reverse_test.cc
-    import/import_check_test.cc import/import_plan_test.cc recovery/join_plan_test.cc
-    quota/user_turns_test.cc
+    recovery/join_plan_test.cc
     replication/bound_proposals_test.cc replication/link_choice_test.cc
     replication/leader_choice_test.cc
     replication/leader_pace_test.cc replication/proposals_test.cc replication/reads_test.cc
     rpc/parse_request_test.cc rpc/queue_keys_test.cc
     runtime/log_pace_test.cc runtime/open_files_test.cc runtime/service_report_test.cc
     runtime/slow_requests_test.cc runtime/thread_runner_test.cc
-  LIBS stele_import stele_monitoring stele_engine_mem)
+  LIBS stele_recovery stele_monitoring stele_engine_mem)
 stele_unity_group(runtime/thread_runner_test.cc)
 # What the command line, the environment and the file say.
 stele_test(stele_flags_test
@@ -32,7 +31,7 @@ stele_test(stele_flags_test
     flags/adjusted_values_test.cc
     flags/command_line_test.cc flags/config_file_test.cc flags/environment_test.cc
     flags/flag_table_test.cc flags/values_test.cc runtime/log_file_test.cc
-  LIBS stele_flags)
+  LIBS stele_features)
 # The disk fills up, goes bad; snapshots arrive on it and crashes interrupt that.
 stele_test(stele_server_disk_test
   SOURCES
@@ -40,13 +39,10 @@ stele_test(stele_server_disk_test
     replication/apply_loop_test.cc
   LIBS stele_peer stele_engine_mem stele_sim_file_system)
 stele_unity_group(maintenance/scrub_test.cc)
-# Spares, the cluster's own certificates, and the steps of a switch to a follower.
+# Whether a member may start, and its own removal.
 stele_test(stele_joining_test
-  SOURCES enrolment/pki_test.cc start/start_plan_test.cc follow/switch_rules_test.cc
-          follow/source_rules_test.cc membership/own_removal_test.cc membership/spares_test.cc
-          membership/stopping_pod_test.cc start/admission_steps_test.cc follow/fallback_steps_test.cc
-          enrolment/access_apply_test.cc
-  LIBS stele_engine_mem stele_enrolment stele_follow stele_membership
+  SOURCES membership/own_removal_test.cc start/admission_steps_test.cc start/start_plan_test.cc
+  LIBS stele_engine_mem stele_membership stele_start
   PLANTING_CASES *.TheRulesCatchPlantedBugs)
 add_subdirectory(auth)
 add_subdirectory(watch)

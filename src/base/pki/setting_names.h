@@ -17,6 +17,7 @@ inline constexpr char kRevokedIdsPrefix[] = "pki/revoked/id/";
 inline constexpr char kRevokedUsersPrefix[] = "pki/revoked/user/";
 
 inline constexpr char kPolicySetting[] = "cluster/policy";
+inline constexpr char kBackupProgressSetting[] = "backup/progress";
 inline constexpr char kPlacementsPrefix[] = "cluster/members/";
 // The next two have no value. A member with this mark may return as a new member.
 inline constexpr char kReplacedPrefix[] = "cluster/replaced/";

@@ -21,21 +21,18 @@ void AddClientMethods(const ClientPorts& ports, const ClientLimits& limits, Meth
                       MethodRows* rows) {
   const auto quota =
       std::make_shared<const Quota>(limits.quota_bytes, ports.facts, ports.proposer, ports.reader);
-  rows->set_guard(ports.guard);
-  rows->set_quotas(limits.quotas);
-  rows->set_audit(ports.audit);
   const auto sampler =
       std::make_shared<RequestSampler>(ports.now ? ports.now : [] { return absl::ZeroDuration(); });
-  rows->set_sampler(sampler);
+  rows->set_gates({sampler, ports.audit, ports.guard, ports.quotas});
   if (ports.proposer != nullptr) ports.proposer->set_guard(ports.guard);
   AddAuthMethods(limits.auth, ports, rows);
   ClientPorts key_ports = ports;
   if (ports.key_reader != nullptr) key_ports.reader = ports.key_reader;
   AddKvMethods(limits.kv, key_ports, quota, rows);
   AddRangeStreamMethod(limits.range_stream, key_ports, rows);
-  AddHistoryMethods(ports, limits.archive, rows);
+  AddHistoryMethods(ports, ports.archive, rows);
   AddInspectMethods(ports, sampler, rows);
-  AddSettingMethods(ports, limits.quotas, rows);
+  AddSettingMethods(ports, rows);
   AddLeaseMethods(limits.lease, key_ports, quota, rows);
   AddLockMethods({key_ports, quota}, rows);
   AddElectionMethods({key_ports, quota}, rows);

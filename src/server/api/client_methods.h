@@ -13,8 +13,6 @@
 
 namespace stele::server {
 
-class ArchivePort;
-
 struct ClientLimits {
   KvLimits kv;
   LeaseLimits lease;
@@ -22,8 +20,6 @@ struct ClientLimits {
   SnapshotLimits snapshot;
   AuthLimits auth;
   std::int64_t quota_bytes = -1;  // negative: no quota
-  std::shared_ptr<QuotaGate> quotas = nullptr;
-  ArchivePort* archive = nullptr;  // outlives the table; null: there never is an archive
 };
 
 // Adds a row for every method of etcd's services, of gRPC's health service, and `watch`. Methods

@@ -16,13 +16,21 @@
 #include "src/server/api/request_sampler.h"
 #include "src/server/api/service_gate.h"
 #include "src/server/audit/audited_call.h"
-#include "src/server/quota/quota_gate.h"
 #include "src/server/rpc/call.h"
 #include "src/server/rpc/guard.h"
 #include "src/server/rpc/headers.h"
 #include "src/server/rpc/parse_request.h"
+#include "src/server/rpc/quota_port.h"
 
 namespace stele::server {
+
+// What requests pass before their handler. Any may be empty. MethodRows::PassGates has the order.
+struct RequestGates {
+  std::shared_ptr<RequestSampler> sampler = nullptr;  // sees the unary requests
+  NoteAudit audit = nullptr;                          // is told how each request ended
+  CallGuard* guard = nullptr;
+  std::shared_ptr<QuotaPort> quotas = nullptr;
+};
 
 class MethodRows final : public MethodTable {
  public:
@@ -34,17 +42,8 @@ class MethodRows final : public MethodTable {
   // In the order of their numbers.
   std::vector<const Method*> Rows() const;
 
-  // Whom requests of rows added later have to pass; none: all are served.
-  void set_guard(CallGuard* guard) { guard_ = guard; }
-
-  // Who is told how requests of rows added later ended; empty: nobody.
-  void set_audit(NoteAudit audit) { audit_ = std::move(audit); }
-
-  // What samples the unary requests of rows added later; may be null.
-  void set_sampler(std::shared_ptr<RequestSampler> sampler) { sampler_ = std::move(sampler); }
-
-  // What limits the requests of rows added later; may be null.
-  void set_quotas(std::shared_ptr<QuotaGate> quotas) { quotas_ = std::move(quotas); }
+  // For the rows that are added later.
+  void set_gates(RequestGates gates) { gates_ = std::move(gates); }
 
   // A unary method with parsed messages. `handler(call, request)` owns both; it answers with
   // call->Reply or call->Finish.
@@ -73,15 +72,67 @@ class MethodRows final : public MethodTable {
   static absl::Status CheckLearnerStream(const Call& call, const NodeFacts& facts);
 
  private:
+  template <class Handler>
+  struct GatedHandler {
+    std::string path;
+    const NodeFacts* facts;
+    RequestGates gates;
+    Handler handler;
+  };
+  template <class Handler>
+  using GatedPtr = std::shared_ptr<const GatedHandler<Handler>>;
+
+  // Ends the call unless the gate's verdict is OK.
+  static bool Passes(Call& call, const absl::Status& verdict) {
+    if (!verdict.ok()) call.Finish(verdict);
+    return verdict.ok();
+  }
+
+  // The gates of a request, in their order. docs/architecture.md says what each does.
   template <class Request, class Handler>
-  static void ServeInTurn(QuotaGate* quotas, const std::shared_ptr<const Handler>& handler,
-                          std::shared_ptr<Call> call, std::unique_ptr<Request> request) {
-    if (quotas == nullptr) return (*handler)(std::move(call), std::move(request));
+  static void PassGates(const GatedPtr<Handler>& row, std::shared_ptr<Call> call,
+                        std::string_view bytes) {
+    const RequestGates& gates = row->gates;
+    if (!Passes(*call, CheckLeaderWish(*call, *row->facts))) return;
+    auto request = std::make_unique<Request>();
+    if (!Passes(*call, ParseRequest(bytes, request.get()))) return;
+    if (gates.sampler != nullptr && gates.sampler->is_on()) {
+      call = gates.sampler->Offer(std::move(call), row->path, *request);
+    }
+    if (gates.audit) call = Audited(std::move(call), row->path, *request, gates.audit);
+    if (!Passes(*call, CheckLearner(*call, *request, *row->facts))) return;
+    if (!Passes(*call, CheckInService(*request, row->facts->service()))) return;
+    PassGuard(row, std::move(call), std::move(request));
+  }
+
+  template <class Request, class Handler>
+  static void PassGuard(const GatedPtr<Handler>& row, std::shared_ptr<Call>&& call,
+                        std::unique_ptr<Request>&& request) {
+    const RequestGates& gates = row->gates;
+    if (gates.guard == nullptr || gates.guard->open()) {
+      const bool is_limited =
+          gates.quotas != nullptr && (gates.quotas->has_quotas() || gates.quotas->delays_writes());
+      if (!is_limited) return row->handler(std::move(call), std::move(request));
+      return PassQuotas(row, std::move(call), std::move(request));
+    }
     const Request& asked = *request;
-    quotas->Admit(std::move(call), asked,
-                  [handler, request = std::move(request)](std::shared_ptr<Call> admitted) mutable {
-                    (*handler)(std::move(admitted), std::move(request));
-                  });
+    gates.guard->Check(
+        row->path, call, asked,
+        [row, call, request = std::move(request)](const absl::Status& verdict) mutable {
+          if (Passes(*call, verdict)) PassQuotas(row, std::move(call), std::move(request));
+        });
+  }
+
+  template <class Request, class Handler>
+  static void PassQuotas(const GatedPtr<Handler>& row, std::shared_ptr<Call>&& call,
+                         std::unique_ptr<Request>&& request) {
+    if (row->gates.quotas == nullptr) return row->handler(std::move(call), std::move(request));
+    const Request& asked = *request;
+    row->gates.quotas->Admit(
+        std::move(call), asked,
+        [row, request = std::move(request)](std::shared_ptr<Call> admitted) mutable {
+          row->handler(std::move(admitted), std::move(request));
+        });
   }
 
   template <class Request, class Handler>
@@ -89,48 +140,17 @@ class MethodRows final : public MethodTable {
     Method row;
     row.path = path;
     row.kind = kind;
-    row.on_request = [path = std::move(path), facts, guard = guard_, audit = audit_,
-                      quotas = quotas_, sampler = kind == MethodKind::kUnary ? sampler_ : nullptr,
-                      handler = std::make_shared<const Handler>(std::move(handler))](
+    RequestGates gates = gates_;
+    if (kind != MethodKind::kUnary) gates.sampler = nullptr;
+    row.on_request = [gated = std::make_shared<const GatedHandler<Handler>>(
+                          std::move(path), facts, std::move(gates), std::move(handler))](
                          std::shared_ptr<Call> call, std::string_view bytes) {
-      if (absl::Status refused = CheckLeaderWish(*call, *facts); !refused.ok()) {
-        return call->Finish(refused);
-      }
-      auto request = std::make_unique<Request>();
-      if (absl::Status fault = ParseRequest(bytes, request.get()); !fault.ok()) {
-        return call->Finish(fault);
-      }
-      if (sampler != nullptr && sampler->is_on()) {
-        call = sampler->Offer(std::move(call), path, *request);
-      }
-      if (audit) call = Audited(std::move(call), path, *request, audit);
-      if (absl::Status refused = CheckLearner(*call, *request, *facts); !refused.ok()) {
-        return call->Finish(refused);
-      }
-      if (absl::Status refused = CheckInService(*request, facts->service()); !refused.ok()) {
-        return call->Finish(refused);
-      }
-      if (guard == nullptr || guard->open()) {
-        const bool is_limited =
-            quotas != nullptr && (quotas->has_quotas() || quotas->delays_writes());
-        if (!is_limited) return (*handler)(std::move(call), std::move(request));
-        return ServeInTurn(quotas.get(), handler, std::move(call), std::move(request));
-      }
-      const Request& asked = *request;
-      guard->Check(path, call, asked,
-                   [handler, quotas, call,
-                    request = std::move(request)](const absl::Status& refused) mutable {
-                     if (!refused.ok()) return call->Finish(refused);
-                     ServeInTurn(quotas.get(), handler, std::move(call), std::move(request));
-                   });
+      PassGates<Request, Handler>(gated, std::move(call), bytes);
     };
     Add(std::move(row));
   }
 
-  CallGuard* guard_ = nullptr;
-  NoteAudit audit_;
-  std::shared_ptr<QuotaGate> quotas_;
-  std::shared_ptr<RequestSampler> sampler_;
+  RequestGates gates_;
   absl::flat_hash_map<std::string, Method> rows_;
   absl::flat_hash_set<std::string> services_;
   absl::flat_hash_set<std::string> unimplemented_;

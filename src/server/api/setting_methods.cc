@@ -24,11 +24,10 @@ bool IsOwn(const stelepb::QuotaUse& use, const std::string& user, CallGuard* gua
 
 }  // namespace
 
-void AddSettingMethods(const ClientPorts& ports, const std::shared_ptr<QuotaGate>& quotas,
-                       MethodRows* rows) {
+void AddSettingMethods(const ClientPorts& ports, MethodRows* rows) {
   rows->AddUnary<stelepb::QuotasRequest>(
       "/stelepb.Stele/Quotas", ports.facts,
-      [facts = ports.facts, reader = ports.reader, guard = ports.guard, quotas](
+      [facts = ports.facts, reader = ports.reader, guard = ports.guard, quotas = ports.quotas](
           const std::shared_ptr<Call>& call, std::unique_ptr<stelepb::QuotasRequest> request) {
         const Reader::View view = reader->Serializable();
         const auto user = OwnerOfList(guard, *call, *view, request->only_own());

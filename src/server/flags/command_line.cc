@@ -50,7 +50,7 @@ void WarnOfUnread(const FileChoice& file, const std::vector<GivenFlag>& words,
   std::vector<std::string> unread;
   for (const std::vector<GivenFlag>* flags : {&words, &variables}) {
     for (const GivenFlag& given : *flags) {
-      if (given.row->name == "config-file" || given.row->name == "check-import") continue;
+      if (given.row->name == "config-file" || given.row->command != nullptr) continue;
       unread.push_back(given.origin);
     }
   }
@@ -156,9 +156,11 @@ absl::StatusOr<CommandLine> ParseCommandLine(const std::vector<std::string>& arg
   }
   AdjustValues(&result.options, &result.warnings);
   if (absl::Status status = ValidateOptions(&result.options); !status.ok()) return status;
-  if (const GivenFlag* check = LastGiven(*FindFlag("check-import"), words->flags)) {
-    result.outcome = CommandLineOutcome::kCheckImport;
-    result.options.data_dir = check->value;
+  for (const GivenFlag& flag : words->flags) {
+    if (flag.row->command == nullptr) continue;
+    result.outcome = CommandLineOutcome::kRunCommand;
+    result.command = flag.row->command;
+    result.text = flag.value;
   }
   return result;
 }

@@ -8,15 +8,17 @@
 
 #include "absl/status/statusor.h"
 #include "src/server/flags/environment.h"
+#include "src/server/flags/flag_row.h"
 #include "src/server/flags/options.h"
 
 namespace stele::server {
 
-enum class CommandLineOutcome : std::uint8_t { kRun, kPrintAndExit, kCheckImport };
+enum class CommandLineOutcome : std::uint8_t { kRun, kPrintAndExit, kRunCommand };
 
 struct CommandLine {
   CommandLineOutcome outcome = CommandLineOutcome::kRun;
-  std::string text;                   // of kPrintAndExit: help or version
+  std::string text;  // of kPrintAndExit: help or version; of kRunCommand: the flag's value
+  FlagCommand command = nullptr;
   std::vector<std::string> warnings;  // to be logged once logging exists
   Options options;
 };

@@ -33,12 +33,19 @@ enum class FlagKind : std::uint8_t {
 
 enum class FlagFate : std::uint8_t { kWorks, kIgnored, kRefused };
 
-using FlagTarget = std::variant<std::monostate, bool Options::*, std::int64_t Options::*,
+// The value is kept in Options::values, by the flag's name.
+struct InValues {};
+
+using FlagTarget = std::variant<std::monostate, InValues, bool Options::*, std::int64_t Options::*,
                                 std::uint64_t Options::*, std::string Options::*,
                                 std::vector<std::string> Options::*, absl::Duration Options::*>;
 
 // Looks at a value more closely than its kind does. The error is the cause alone.
 using FlagCheck = absl::Status (*)(std::string_view value, std::vector<std::string>* warnings);
+
+// Does something else than running a member, and returns the exit code.
+using FlagCommand = int (*)(const std::string& value, Options options,
+                            const std::vector<std::string>& warnings);
 
 struct FlagRow {
   std::string_view name = {};
@@ -52,6 +59,7 @@ struct FlagRow {
   std::string_view choices = {};  // all values there are, separated by '|'; empty: any
   std::string_view quiet = {};  // values beside the default that ask for nothing, separated by '|'
   FlagCheck check = nullptr;
+  FlagCommand command = nullptr;  // runs if the command line has this flag
   bool has_etcd_variable = true;
 
   constexpr FlagRow Former(std::string_view names) const {
@@ -72,6 +80,11 @@ struct FlagRow {
   constexpr FlagRow Check(FlagCheck function) const {
     FlagRow row = *this;
     row.check = function;
+    return row;
+  }
+  constexpr FlagRow Runs(FlagCommand function) const {
+    FlagRow row = *this;
+    row.command = function;
     return row;
   }
   // For a name so common that scripts around etcd may use ETCD_NAME for something else.
@@ -113,6 +126,11 @@ constexpr FlagRow Refused(std::string_view name, FlagKind kind, std::string_view
 struct FlagGroup {
   std::string_view title;
   std::vector<FlagRow> rows;
+  // Checks the values against each other. The error begins with the flag.
+  absl::Status (*check)(const Options& options) = nullptr;
+
+  // Applies OnlySteleVariable to all rows.
+  FlagGroup OnlySteleVariables() &&;
 };
 
 }  // namespace stele::server

@@ -1,11 +1,18 @@
 #include "src/server/flags/flag_table.h"
 
 #include <map>
+#include <utility>
 
 #include "src/raft/check.h"
 
 namespace stele::server {
 namespace {
+
+// The first call decides.
+const std::vector<FlagGroup>& FeatureGroups(std::vector<FlagGroup> first = {}) {
+  static const std::vector<FlagGroup> groups = std::move(first);
+  return groups;
+}
 
 using RowsByName = std::map<std::string, const FlagRow*, std::less<>>;
 
@@ -35,13 +42,25 @@ std::vector<std::string> FlagRow::Names() const {
   return names;
 }
 
+FlagGroup FlagGroup::OnlySteleVariables() && {
+  for (FlagRow& row : rows) row = row.OnlySteleVariable();
+  return std::move(*this);
+}
+
+void AddFeatureFlags(std::vector<FlagGroup> groups) {
+  const std::size_t count = groups.size();
+  STELE_CHECK(FeatureGroups(std::move(groups)).size() == count);
+}
+
 const std::vector<FlagGroup>& FlagGroups() {
-  static const std::vector<FlagGroup> groups = {
-      MemberFlags(),  ClusterFlags(),    JoinFlags(),      FollowFlags(),
-      TimingFlags(),  StorageFlags(),    LimitFlags(),     ClientLimitFlags(),
-      LoggingFlags(), MonitoringFlags(), IntegrityFlags(), SecurityFlags(),
-      AuthFlags(),    DiscoveryFlags(),  UnsafeFlags(),    FormerFlags(),
-  };
+  static const std::vector<FlagGroup> groups = [] {
+    std::vector<FlagGroup> all = {MemberFlags(), ClusterFlags(), PlacementFlags()};
+    all.append_range(FeatureGroups());
+    all.insert(all.end(), {TimingFlags(), StorageFlags(), LimitFlags(), ClientLimitFlags(),
+                           LoggingFlags(), MonitoringFlags(), IntegrityFlags(), SecurityFlags(),
+                           AuthFlags(), DiscoveryFlags(), UnsafeFlags(), FormerFlags()});
+    return all;
+  }();
   return groups;
 }
 

@@ -9,6 +9,9 @@
 
 namespace stele::server {
 
+// See AddFlagsOf in src/server/member/feature.h.
+void AddFeatureFlags(std::vector<FlagGroup> groups);
+
 // In the order of --help. Made once.
 const std::vector<FlagGroup>& FlagGroups();
 
@@ -29,8 +32,7 @@ FlagGroup LimitFlags();
 FlagGroup ClientLimitFlags();
 FlagGroup StorageFlags();
 FlagGroup ClusterFlags();
-FlagGroup JoinFlags();
-FlagGroup FollowFlags();
+FlagGroup PlacementFlags();
 FlagGroup DiscoveryFlags();
 FlagGroup SecurityFlags();
 FlagGroup AuthFlags();

@@ -60,10 +60,12 @@ absl::StatusOr<std::string> CanonicalText(const FlagRow& row, std::string_view t
 
 // Hands the value over in the type of the target.
 struct Assign {
+  std::string_view name;
   std::string_view text;
   Options* options;
 
   void operator()(std::monostate /*none*/) const { STELE_CHECK(false); }
+  void operator()(InValues /*target*/) const { options->values[std::string(name)] = text; }
   void operator()(bool Options::*target) const { options->*target = *ParseGoBool(text); }
   void operator()(std::int64_t Options::*target) const { options->*target = *ParseGoInt(text); }
   void operator()(std::uint64_t Options::*target) const { options->*target = *ParseGoUint(text); }
@@ -119,7 +121,21 @@ absl::StatusOr<std::string> CanonicalValue(const FlagRow& row, std::string_view 
 void StoreValue(const FlagRow& row, std::string_view text, Options* options) {
   absl::StatusOr<std::string> canonical = CanonicalValue(row, text);
   STELE_CHECK(canonical.ok());
-  std::visit(Assign{*canonical, options}, row.target);
+  std::visit(Assign{row.name, *canonical, options}, row.target);
+}
+
+std::string FlagText(const Options& options, std::string_view flag) {
+  const auto found = options.values.find(flag);
+  STELE_CHECK(found != options.values.end());
+  return found->second;
+}
+
+bool FlagBool(const Options& options, std::string_view flag) {
+  return *ParseGoBool(FlagText(options, flag));
+}
+
+absl::Duration FlagDuration(const Options& options, std::string_view flag) {
+  return *ParseGoDuration(FlagText(options, flag));
 }
 
 bool AsksForSomething(const FlagRow& row, std::string_view text) {

@@ -20,4 +20,9 @@ void StoreValue(const FlagRow& row, std::string_view text, Options* options);
 // among the quiet ones. REQUIRES: CanonicalValue is ok.
 bool AsksForSomething(const FlagRow& row, std::string_view text);
 
+// The value of a flag whose target is InValues. SplitList makes a list of a text.
+std::string FlagText(const Options& options, std::string_view flag);
+bool FlagBool(const Options& options, std::string_view flag);
+absl::Duration FlagDuration(const Options& options, std::string_view flag);
+
 }  // namespace stele::server

@@ -9,6 +9,7 @@
 #include "fmt/format.h"
 #include "google/protobuf/stubs/common.h"
 #include "src/server/auth/jwt.h"
+#include "src/server/flags/flag_table.h"
 #include "src/server/flags/memory_budget.h"
 #include "src/server/flags/pod_names.h"
 #include "src/server/flags/tls_options.h"
@@ -122,22 +123,6 @@ absl::Status CheckAuth(const Options& options) {
   return absl::OkStatus();
 }
 
-absl::Status CheckFollow(const Options& options) {
-  if (options.follow_cert.empty() != options.follow_key.empty()) {
-    return Invalid("--follow-cert: give both this and --follow-key, or neither");
-  }
-  if (options.follow_user.empty() != options.follow_password_file.empty()) {
-    return Invalid("--follow-user: give both this and --follow-password-file, or neither");
-  }
-  if (options.follow_read_only && options.follow.empty()) {
-    return Invalid("--follow-read-only: needs --follow");
-  }
-  if (options.follow_check_interval < absl::Seconds(1)) {
-    return Invalid("--follow-check-interval: must be at least 1s");
-  }
-  return absl::OkStatus();
-}
-
 absl::Status CheckLogging(Options* options) {
   if (options->debug && !options->Given("log-level")) options->log_level = "debug";
   absl::Status status = CheckWord("log-level", options->log_level,
@@ -215,7 +200,9 @@ absl::Status Check(Options* options) {
   if (status.ok()) status = CheckTimes(*options);
   if (status.ok()) status = CheckClientLimits(*options);
   if (status.ok()) status = CheckAuth(*options);
-  if (status.ok()) status = CheckFollow(*options);
+  for (const FlagGroup& group : FlagGroups()) {
+    if (status.ok() && group.check != nullptr) status = group.check(*options);
+  }
   if (status.ok()) status = CheckCompaction(options);
   if (status.ok()) status = CheckTlsUnlessManaged(*options);
   if (status.ok()) status = CheckInitialCluster(options);

@@ -49,18 +49,8 @@ struct Options {
   std::uint64_t replicas = 0;        // of the StatefulSet; 0: this member is not one of its pods
   std::string force_new_cluster_on;  // the name of a pod
   std::string initial_root_password_file;
-  std::string declared_dir;
   std::string zone;
   bool never_lead = false;
-  std::vector<std::string> follow;  // client URLs of the source
-  std::string follow_cacert;
-  std::string follow_cert;
-  std::string follow_key;
-  std::string follow_user;
-  std::string follow_password_file;
-  absl::Duration follow_check_interval;
-  bool follow_read_only = false;
-  bool follow_admit_anyone = false;
   std::int64_t heartbeat_interval_ms = 0;
   std::int64_t election_timeout_ms = 0;
   std::uint64_t snapshot_count = 0;
@@ -156,6 +146,9 @@ struct Options {
   bool enable_log_rotation = false;
   std::string log_rotation_config_json;
 
+  // Of the flags that only a feature reads (flag_value.h), by name.
+  std::map<std::string, std::string, std::less<>> values;
+
   // Set by the name under which the program was started (base/program_name.h).
   int removed_exit_code = kUnderOwnName.removed_exit_code;
   bool force_new_cluster_at_every_start = kUnderOwnName.force_new_cluster_at_every_start;
@@ -177,6 +170,7 @@ struct Options {
 
   // Derived by StartSecurely.
   bool manages_certificates = false;
+  bool is_founding = false;  // --init has made CAs for a cluster that has not served yet
   std::vector<std::string> join_peer_urls;  // of the other addresses of --join
   std::string peer_server_name;             // if set, all links use TLS and verify this name
   std::shared_ptr<const Options> former;    // during an adoption: the flags as they were given

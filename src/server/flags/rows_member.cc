@@ -21,18 +21,6 @@ FlagGroup MemberFlags() {
           Works("wal-dir", FlagKind::kText, "", &Options::wal_dir,
                 "A separate directory for the WAL, usually on a disk of its own. A WAL that "
                 "already exists is not moved."),
-          Works("import-etcd-data", FlagKind::kBool, "false", &Options::import_etcd_data,
-                "If --data-dir holds the data of a stopped etcd, import it. etcd's files move to "
-                "member/etcd. The default is true under the name etcd."),
-          Works("import-etcd-without", FlagKind::kTexts, "", &Options::import_etcd_without,
-                "Names or IDs of etcd members that the import does not wait for. The other voters "
-                "must be a majority."),
-          Works("import-etcd-drop-v2-keys", FlagKind::kBool, "false",
-                &Options::import_etcd_drop_v2_keys,
-                "Import although etcd has keys of the v2 API, which are left behind."),
-          Works("check-import", FlagKind::kText, "", std::monostate(),
-                "Report whether this data directory of etcd can be imported with the other flags, "
-                "and exit. Command line only; `stele migrate check` uses it."),
       },
   };
 }

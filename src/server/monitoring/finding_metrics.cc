@@ -6,17 +6,17 @@
 
 #include "absl/time/clock.h"
 #include "src/base/status/cluster_findings.h"
-#include "src/server/monitoring/member_report.h"
 
 namespace stele::server {
 
-void AddFindingMetrics(const MetricValues& values, Families* families) {
+void AddFindingMetrics(const MetricValues& values, const stelepb::ReportResponse& report,
+                       Families* families) {
   status::Survey survey;
   survey.has_quorum = true;  // a member cannot tell a lost quorum from being cut off
   survey.alarms = values.alarms;
   status::MemberState& self = survey.members.emplace_back();
   self.id = values.node.member_id;
-  FillReport(values, &self.report.emplace());
+  self.report = report;
   if (self.report->has_refusing_quota()) self.refusing_quotas = {"a quota"};
   const std::vector<status::Finding> findings = status::ClusterFindings(survey, absl::Now());
   families->Begin(prometheus::MetricType::Gauge, "stele_finding",

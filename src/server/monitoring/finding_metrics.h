@@ -6,6 +6,7 @@
 
 namespace stele::server {
 
-void AddFindingMetrics(const MetricValues& values, Families* families);
+void AddFindingMetrics(const MetricValues& values, const stelepb::ReportResponse& report,
+                       Families* families);
 
 }  // namespace stele::server

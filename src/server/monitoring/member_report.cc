@@ -1,6 +1,5 @@
 #include "src/server/monitoring/member_report.h"
 
-#include <algorithm>
 #include <cstdint>
 
 #include "src/base/version.h"
@@ -48,9 +47,6 @@ void FillReport(const MetricValues& values, stelepb::ReportResponse* report) {
   report->set_store_bytes(as_signed(values.node.bytes_on_disk));
   report->set_store_bytes_in_use(as_signed(values.node.bytes_in_use));
   report->set_quota_bytes(values.quota_bytes);
-  report->set_has_refusing_quota(
-      values.quotas != nullptr &&
-      std::ranges::any_of(*values.quotas, &stelepb::QuotaUse::is_refusing));
   report->set_key_count(as_signed(values.node.keys_estimate));
   report->set_compact_revision(std::max<std::int64_t>(values.compact_revision, 0));
   report->set_disk_level(static_cast<stelepb::ReportResponse::DiskLevel>(values.disk_level));
@@ -61,28 +57,18 @@ void FillReport(const MetricValues& values, stelepb::ReportResponse* report) {
   report->set_does_not_count(!values.service.counts() || values.service.writes != Writes::kWork);
   report->set_unconfirmed_checks(values.unconfirmed_checks);
   for (const std::string& task : values.failing_tasks) report->add_failing_tasks(task);
-  for (const std::string& difference : values.drift) report->add_drift(difference);
   for (const std::string& budget : values.full_budgets) report->add_full_budgets(budget);
   report->set_in_quarantine(values.in_repair);
   report->set_history_conflicts(as_signed(values.history_conflicts));
   report->set_set_aside_directories(as_signed(values.set_aside_directories));
   report->set_client_certificate_end_ms(unix_ms(values.client_certificate_end));
   report->set_peer_certificate_end_ms(unix_ms(values.peer_certificate_end));
-  report->set_renews_certificates(values.renews_certificates);
-  report->set_is_open_by_accident(values.lacks_protection);
-  for (const std::string& name : values.removed_key_holders) report->add_removed_key_holders(name);
   for (const std::string& text : values.peer_complaints) report->add_peer_complaints(text);
-  report->set_rotates_authorities(values.rotates_authorities);
-  report->set_expiring_client_certificates(values.expiring_client_certificates);
-  if (values.spares != nullptr) *report->mutable_spares() = *values.spares;
   report->set_client_connections(as_signed(values.client_connections));
   report->set_watchers(values.watch->watchers);
-  if (values.backup != nullptr && values.backup->interval_ms() > 0) {
-    *report->mutable_backup() = *values.backup;
-  }
-  if (values.follow.has_plan()) *report->mutable_follow() = values.follow;
   report->set_slow_watchers(values.watch->slow_watchers);
   FillTimings(values, report->mutable_timings());
+  values.report_features(report);
 }
 
 }  // namespace stele::server

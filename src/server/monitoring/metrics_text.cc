@@ -4,13 +4,11 @@
 #include "src/base/version.h"
 #include "src/server/api/maintenance.h"
 #include "src/server/metrics/etcd_features.h"
-#include "src/server/monitoring/backup_metrics.h"
 #include "src/server/monitoring/call_metrics.h"
 #include "src/server/monitoring/families.h"
 #include "src/server/monitoring/finding_metrics.h"
-#include "src/server/monitoring/follow_metrics.h"
+#include "src/server/monitoring/member_report.h"
 #include "src/server/monitoring/process_metrics.h"
-#include "src/server/monitoring/quota_metrics.h"
 #include "src/server/monitoring/request_metrics.h"
 
 namespace stele::server {
@@ -349,18 +347,6 @@ void AddOwn(const MetricValues& values, Families* families) {
   families->Gauge("stele_set_aside_directories",
                   "Directories of replaced data that are kept until the operator removes them.",
                   static_cast<double>(values.set_aside_directories));
-  families->Gauge("stele_spare_missing",
-                  "1 on the leader while replacement is on and there is no healthy spare.",
-                  values.lacks_spare ? 1 : 0);
-  families->Counter("stele_member_replacements_total",
-                    "Silent voters that this member, as the leader, replaced with a spare.",
-                    values.replacements);
-  families->Gauge("stele_protection_missing",
-                  "1 if authentication is off by accident, or --adopt is unfinished.",
-                  values.lacks_protection ? 1 : 0);
-  families->Gauge("stele_client_certificates_expiring",
-                  "Certificates issued to clients that are expired or in their last tenth.",
-                  static_cast<double>(values.expiring_client_certificates));
   families->Counter("stele_state_checks_agreed_total",
                     "State checks in which this member agreed with the majority.",
                     values.state_checks_agreed);
@@ -410,10 +396,10 @@ std::string MetricsText(const MetricValues& values) {
   AddDisk(values, &families);
   AddPeers(values, &families);
   AddOwn(values, &families);
-  AddBackupMetrics(values.backup ? *values.backup : stelepb::BackupReport(), &families);
-  AddFollowMetrics(values.follow, &families);
-  if (values.quotas != nullptr && !values.hides_names) AddQuotaMetrics(*values.quotas, &families);
-  AddFindingMetrics(values, &families);
+  stelepb::ReportResponse report;
+  FillReport(values, &report);
+  values.add_of_features(report, values.hides_names, &families);
+  AddFindingMetrics(values, report, &families);
   AddProcessMetrics(&families);
   AddCallMetrics(*values.methods, values.fronts, values.extensive, &families);
   return families.Text();

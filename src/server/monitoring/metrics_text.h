@@ -5,13 +5,13 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "proto/follow.pb.h"
 #include "proto/rpc.pb.h"
 #include "src/server/api/method_rows.h"
 #include "src/server/metrics/front_meters.h"
@@ -23,12 +23,12 @@
 #include "src/server/watch/watcher_table.h"
 
 namespace stelepb {
-class BackupReport;
-class QuotaUse;
-class SpareReport;
+class ReportResponse;
 }  // namespace stelepb
 
 namespace stele::server {
+
+class Families;
 
 // The checks of /livez and /readyz, in the order of their answers.
 struct HealthCheckName {
@@ -90,27 +90,15 @@ struct MetricValues {
   std::uint64_t state_checks_agreed = 0;
   std::int64_t unconfirmed_checks = 0;
   std::vector<std::string> failing_tasks;
-  std::vector<std::string> drift;  // from --declared-dir
   std::vector<std::string> full_budgets;
   ServiceState service;
-  stelepb::FollowReport follow;
-  std::shared_ptr<stelepb::BackupReport> backup;           // empty or null if backup is off
-  std::shared_ptr<std::vector<stelepb::QuotaUse>> quotas;  // may be null
   std::uint64_t scrub_rounds = 0;
   std::uint64_t scrub_bytes = 0;
   std::uint64_t audit_lost = 0;
   absl::Time client_certificate_end = absl::InfiniteFuture();
   absl::Time peer_certificate_end = absl::InfiniteFuture();
-  bool renews_certificates = false;
-  bool rotates_authorities = false;
-  std::int64_t expiring_client_certificates = 0;
-  std::shared_ptr<const stelepb::SpareReport> spares;  // may be null
-  bool lacks_spare = false;
-  bool lacks_protection = false;
-  std::vector<std::string> removed_key_holders;
   std::vector<std::string> peer_complaints;
   bool hides_names = false;  // of key prefixes and users
-  std::uint64_t replacements = 0;
   std::uint64_t answer_bytes = 0;
   const LimitHits* limit_hits = nullptr;
   PromotionCounts promotions;
@@ -125,6 +113,9 @@ struct MetricValues {
   const HealthMeters* health = nullptr;
   const MethodRows* methods = nullptr;
   std::vector<const FrontMeters*> fronts;  // loops of the client ports, with these methods
+  // See Feature::Report and Feature::AddMetrics.
+  std::function<void(stelepb::ReportResponse*)> report_features;
+  std::function<void(const stelepb::ReportResponse&, bool hides_names, Families*)> add_of_features;
 };
 
 std::string MetricsText(const MetricValues& values);

@@ -8,8 +8,6 @@
 #include "src/server/api/client_methods.h"
 #include "src/server/api/large_answers.h"
 #include "src/server/audit/audited_call.h"
-#include "src/server/follow/follow_method.h"
-#include "src/server/follow/forwarder.h"
 #include "src/server/monitoring/member_report.h"
 #include "src/server/recovery/node_parts.h"
 #include "src/server/rpc/errors.h"
@@ -42,25 +40,22 @@ std::shared_ptr<LoginQueue> MakeLoginQueue(const Common& common, const ClientPor
 }  // namespace
 
 ClientServices::ClientServices(const Dependencies& deps)
-    : quotas_(std::make_shared<QuotaGate>(QuotaGate::Dependencies{
-          [common = deps.common] { return common->clock.Now(); },
-          [threads = deps.threads](absl::Duration delay, std::function<void()> task) {
-            threads->peer_loop().RunAfter(delay, std::move(task));
-          },
-          &deps.replica->watch_hub().counters().write_delay_ms})) {
-  quotas_->OnSettings(*deps.replica->View());
-  deps.security->gate_keeper()->set_locked_out(deps.forwarder->locked_out());
-  MakeWatchService(deps);
-  http_ = std::make_unique<HttpEndpoints>(deps.replica, deps.forwarder, deps.metrics);
+    : internal_watches_(std::make_unique<HubWatchSource>(&deps.replica->watch_hub())) {
+  ClientPorts ports = MakePorts(deps);
+  deps.connect_features(&ports);
+  deps.maintenance->CompactThrough(ports.proposer);
+  deps.security->gate_keeper()->set_locked_out(ports.locked_out);
+  MakeWatchService(deps, ports.quotas);
+  http_ = std::make_unique<HttpEndpoints>(deps.replica, ports.key_reader, deps.metrics);
   if (deps.common->options.metrics_hide_names) {
     without_names_ = std::make_unique<EndpointsWithoutNames>(http_.get());
   }
-  internal_watches_ = std::make_unique<HubWatchSource>(&deps.replica->watch_hub());
-  MakeMethods(deps);
+  MakeMethods(deps, ports);
   if (deps.common->options.enable_grpc_gateway) MakeGateway(deps);
 }
 
-void ClientServices::MakeWatchService(const Dependencies& deps) {
+void ClientServices::MakeWatchService(const Dependencies& deps,
+                                      const std::shared_ptr<QuotaPort>& quotas) {
   WatchRequests::Note note;
   if (AuditLog* const audit_log = deps.security->audit_log(); audit_log != nullptr) {
     note = [audit_log](const Call& call, const etcdserverpb::WatchCreateRequest& request,
@@ -79,7 +74,9 @@ void ClientServices::MakeWatchService(const Dependencies& deps) {
         return refused;
       },
       deps.security->gate_keeper(), std::move(note),
-      [quotas = quotas_](const Call::CallerPtr& caller) { return quotas->AdmitWatch(caller); });
+      [quotas](const Call::CallerPtr& caller) {
+        return quotas != nullptr ? quotas->AdmitWatch(caller) : caller;
+      });
 }
 
 ClientPorts ClientServices::MakePorts(const Dependencies& deps) const {
@@ -88,12 +85,11 @@ ClientPorts ClientServices::MakePorts(const Dependencies& deps) const {
   Maintenance* const maintenance = deps.maintenance;
   ClientPorts ports;
   ports.facts = deps.replica;
-  ports.proposer = deps.forwarder;
+  ports.proposer = &deps.replica->proposals();
   ports.reader = &deps.replica->reads();
-  ports.key_reader = deps.forwarder;
+  ports.key_reader = ports.reader;
   ports.compaction = &deps.replica->apply_loop();
-  ports.lease_clock = deps.forwarder;
-  ports.confirm_login = std::bind_front(&Forwarder::ConfirmLogin, deps.forwarder);
+  ports.lease_clock = &deps.replica->lease_keeper();
   ports.members = deps.members;
   ports.watches = internal_watches_.get();
   ports.guard = deps.security->gate_keeper();
@@ -122,9 +118,6 @@ ClientPorts ClientServices::MakePorts(const Dependencies& deps) const {
     report->set_is_serving_spare(replica->is_learner() && replica->serves_clients());
     for (const auto& alarm : replica->View()->Alarms()) *report->add_alarms() = alarm;
   };
-  ports.follow = [replica = deps.replica](const stelepb::FollowRequest& request, FollowDone done) {
-    AnswerFollowRequest(&replica->reads(), &replica->proposals(), request, std::move(done));
-  };
   ports.list_watchers = [hub = &deps.replica->watch_hub()](
                             std::size_t limit, const std::optional<std::string>& user,
                             const ClientPorts::WatchersListed& listed) {
@@ -136,12 +129,11 @@ ClientPorts ClientServices::MakePorts(const Dependencies& deps) const {
   return ports;
 }
 
-void ClientServices::MakeMethods(const Dependencies& deps) {
+void ClientServices::MakeMethods(const Dependencies& deps, const ClientPorts& ports) {
   const Options& options = deps.common->options;
   // Leases shorter than one and a half election timeouts could not outlive an election.
   const std::int64_t ttl_min = (3 * options.election_timeout_ms / 2 + 999) / 1000;
   const ResourceLimits& limits = deps.common->resource_limits;
-  const ClientPorts ports = MakePorts(deps);
   AddClientMethods(
       ports,
       {.kv = {static_cast<int>(options.max_txn_ops), options.max_delete_keys,
@@ -158,9 +150,7 @@ void ClientServices::MakeMethods(const Dependencies& deps) {
                 .signer = deps.security->token_signer(),
                 .failures = std::make_shared<FailedLogins>(options.failed_login_rate),
                 .queue = MakeLoginQueue(*deps.common, ports)},
-       .quota_bytes = QuotaBytes(options),
-       .quotas = quotas_,
-       .archive = deps.archive},
+       .quota_bytes = QuotaBytes(options)},
       watch_service_->WatchMethod(), &client_methods_);
 }
 
@@ -172,7 +162,7 @@ void ClientServices::MakeGateway(const Dependencies& deps) {
     return options->client_cert_auth && !gate_keeper->is_auth_off();
   };
   gateway.memory = deps.common->answer_memory;
-  gateway.identifies_by_certificate = deps.manages_certificates;
+  gateway.identifies_by_certificate = options->manages_certificates;
   gateway.in_background = [json = &deps.threads->json()](auto task) {
     json->Post(std::move(task));
   };

@@ -7,19 +7,16 @@
 #include "src/server/api/leader_bound_streams.h"
 #include "src/server/api/method_rows.h"
 #include "src/server/gateway/json_gateway.h"
+#include "src/server/member/common.h"
+#include "src/server/member/maintenance.h"
+#include "src/server/member/replica.h"
+#include "src/server/member/threads.h"
 #include "src/server/monitoring/http_endpoints.h"
-#include "src/server/node/common.h"
-#include "src/server/node/maintenance.h"
-#include "src/server/node/replica.h"
 #include "src/server/node/security.h"
-#include "src/server/node/threads.h"
 #include "src/server/watch/internal_watch.h"
 #include "src/server/watch/watch_service.h"
 
 namespace stele::server {
-
-class ArchivePort;
-class Forwarder;
 
 class ClientServices {
  public:
@@ -33,9 +30,7 @@ class ClientServices {
     LeaderBoundStreams* leader_bound_streams;
     Maintenance* maintenance;
     std::function<MetricValues()> metrics;
-    ArchivePort* archive;
-    Forwarder* forwarder;
-    bool manages_certificates;
+    std::function<void(ClientPorts*)> connect_features;
     std::function<bool()> disk_is_short;
   };
 
@@ -50,15 +45,12 @@ class ClientServices {
   // None with --enable-grpc-gateway=false.
   const std::shared_ptr<JsonGateway>& gateway() const { return gateway_; }
 
-  QuotaGate& quotas() const { return *quotas_; }
-
  private:
-  void MakeWatchService(const Dependencies& deps);
+  void MakeWatchService(const Dependencies& deps, const std::shared_ptr<QuotaPort>& quotas);
   ClientPorts MakePorts(const Dependencies& deps) const;
-  void MakeMethods(const Dependencies& deps);
+  void MakeMethods(const Dependencies& deps, const ClientPorts& ports);
   void MakeGateway(const Dependencies& deps);
 
-  const std::shared_ptr<QuotaGate> quotas_;
   WatchRedirects watch_redirects_;
   std::unique_ptr<WatchService> watch_service_;
   std::unique_ptr<HubWatchSource> internal_watches_;

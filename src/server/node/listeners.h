@@ -9,8 +9,8 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "src/server/front/front.h"
+#include "src/server/member/common.h"
 #include "src/server/node/client_services.h"
-#include "src/server/node/common.h"
 #include "src/server/node/security.h"
 
 namespace stele::server {

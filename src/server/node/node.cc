@@ -1,24 +1,13 @@
 #include "src/server/node/node.h"
 
+#include <algorithm>
 #include <utility>
 
-#include "absl/time/clock.h"
 #include "spdlog/spdlog.h"
-#include "src/base/pki/client_files.h"
-#include "src/base/prefix.h"
 #include "src/base/status_macros.h"
-#include "src/server/enrolment/initial_auth.h"
-#include "src/server/enrolment/secure_start.h"
 #include "src/server/flags/feature_gates.h"
 #include "src/server/flags/tls_options.h"
-#include "src/server/follow/grpc_source.h"
-#include "src/server/import/etcd_import.h"
-#include "src/server/node/backup.h"
-#include "src/server/node/declared_state.h"
-#include "src/server/node/following.h"
-#include "src/server/node/full_budgets.h"
-#include "src/server/node/latency_monitor.h"
-#include "src/server/node/scale_down.h"
+#include "src/server/member/full_budgets.h"
 #include "src/server/recovery/node_parts.h"
 #include "src/storage/state_machine/apply_rules.h"
 
@@ -29,51 +18,37 @@ constexpr absl::Duration kDrainPatience = absl::Seconds(5);
 
 }  // namespace
 
-Node::Node(const Options* options, Host* host, MemberPki* pki)
-    : common_{*options, *host}, pki_(pki), security_(&common_) {}
+Node::Node(const Options* options, Host* host, Features features)
+    : common_{*options, *host}, security_(&common_), features_(std::move(features)) {}
 
 Node::~Node() { Stop(); }
 
 absl::StatusOr<ClusterMember*> Node::MakeMember(const std::function<bool()>& give_up) {
-  absl::Status status = Open();
-  if (status.ok() && data_dir_->KeepsEtcdFiles()) {
-    status = AwaitEtcdStopped(common_.options, &file_system_, data_dir_->member(),
-                              *security_.dialer(), give_up);
-  }
-  if (!status.ok()) return status;
+  STELE_TRY(Open());
+  const Opened opened{common_.options, &file_system_, *data_dir_, *security_.dialer(),
+                      [this] { security_.CloseFormerTransport(); }};
+  for (const auto& feature : features_) STELE_TRY(feature->OnOpened(opened, give_up));
   network_ = std::make_unique<GrpcPeerNetwork>(security_.dialer());
   member_ = std::make_unique<ClusterMember>(ClusterMember::Dependencies{
       &common_, &disk_, network_.get(), data_dir_.get(), &lifecycle_,
-      [this](const MethodRows* methods) { return OpenEmptyPeerPort(methods); },
-      pki_ != nullptr && pki_->state().is_founding()});
+      [this](const MethodRows* methods) { return OpenEmptyPeerPort(methods); }});
   return member_.get();
 }
 
 absl::Status Node::ServePeers() {
-  declared_ = std::make_unique<DeclaredState>(&common_.options, member_.get());
-  AttachProtection();
-  absl::Status status = MakeFollower();
-  if (!status.ok()) return status;
-  security_.MakeAuth(&member_->replica());
+  STELE_TRY(member_->Attach(&security_));
+  for (const auto& feature : features_) STELE_TRY(member_->Attach(feature.get()));
   latency_ = std::make_unique<LatencyMonitor>(&common_, member_.get());
-  backup_ = std::make_unique<Backup>(&common_, &disk_, member_.get(), pki_);
   services_ = std::make_unique<ClientServices>(ClientServices::Dependencies{
       &common_, &member_->threads(), &member_->replica(), &security_,
       &member_->peers().membership(), member_->service().leader_bound_streams(),
-      &member_->maintenance(), [this] { return Metrics(); }, &backup_->reader(),
-      &follower_->forwarder(), pki_ != nullptr,
+      &member_->maintenance(), [this] { return Metrics(); },
+      [this](ClientPorts* ports) { member_->Tell(&Feature::Connect, ports); },
       [this] { return member_->storage().disk_space()->level() != DiskSpace::Level::kEnough; }});
   listeners_ = std::make_unique<Listeners>(&common_, &security_, services_.get(),
                                            [this] { return latency_->commit_time(); });
-  AttachQuotas();
-  if (pki_ != nullptr) {
-    AddFetchKeysMethod(pki_, member_->peers().mutable_methods());
-    join_port_ = std::make_unique<JoinPort>(pki_, member_->blocking_replica(), network_.get());
-    status = join_port_->Bind(common_.options);
-  }
-  if (status.ok()) status = listeners_->BindFronts(member_->peers().methods());
-  if (status.ok()) status = listeners_->ServePeers();
-  if (!status.ok()) return status;
+  STELE_TRY(listeners_->BindFronts(member_->peers().methods()));
+  STELE_TRY(listeners_->ServePeers());
   spdlog::info("caches and memtables use up to {} MiB", common_.memory_budget.cache_bytes() >> 20U);
   return absl::OkStatus();
 }
@@ -85,12 +60,6 @@ absl::Status Node::Open() {
   absl::Status status = makes_certificates ? absl::OkStatus() : security_.OpenTls();
   if (status.ok()) status = security_.LoadTokenSigner();
   if (status.ok()) status = security_.OpenAudit();
-  if (status.ok() && !options.initial_root_password_file.empty()) {
-    const absl::StatusOr<std::string> hash =
-        HashPasswordFile(options.initial_root_password_file, static_cast<int>(options.bcrypt_cost));
-    status = Prefix("--initial-root-password-file: ", hash.status());
-    root_password_hash_ = hash.value_or("");
-  }
   if (!file_system_.Exists(options.data_dir + "/member")) {
     if (status.ok()) status = CheckIsNamed(options);
     if (status.ok()) status = DataDir::CheckPath(options.data_dir);
@@ -102,56 +71,21 @@ absl::Status Node::Open() {
 }
 
 absl::Status Node::ServeClients() {
-  protection_->Watch();
-  declared_->Watch();
-  absl::Status status = join_port_ != nullptr ? join_port_->Serve() : absl::OkStatus();
-  if (status.ok()) status = listeners_->ServeClients();
-  if (status.ok()) latency_->Start();
-  return status;
-}
-
-absl::Status Node::MakeFollower() {
-  const auto source_id = [this] {
-    return member_->replica().View()->follow().plan().source_cluster_id();
-  };
-  STELE_TRY_ASSIGN(
-      source_, OpenGrpcSource({&common_.options, &file_system_, data_dir_->store(), source_id,
-                               member_->replica().cluster_id(), common_.memory_budget.read_bytes}));
-  follower_ = AttachFollower(common_, member_.get(), source_.get());
-  member_->maintenance().CompactThrough(&follower_->forwarder());
+  for (const auto& feature : features_) STELE_TRY(feature->Serve());
+  STELE_TRY(listeners_->ServeClients());
+  latency_->Start();
   return absl::OkStatus();
 }
 
-// What must be in the store before the first client is served.
-absl::Status Node::PrepareCluster() {
-  absl::Status status = protection_->Prepare();
-  if (!status.ok() || pki_ == nullptr) return status;
-  status = join_port_->Prepare(member_->replica().cluster_id());
-  if (status.ok()) status = protection_->FollowAdoption();
-  if (status.ok()) {
-    spdlog::info("to use stele or etcdctl as root on this host, run: . {}",
-                 pki::ShellWord(pki::ClientFiles{pki_->directory() + "/root"}.environment()));
-  }
-  return status;
-}
-
 bool Node::Return(const std::function<bool()>& give_up) {
-  return WaitWhileScaledDown(common_.options, common_.host, give_up) && member_->Return(give_up);
+  const auto allows = [&](const auto& feature) { return feature->MayReturn(common_, give_up); };
+  return std::ranges::all_of(features_, allows) && member_->Return(give_up);
 }
 
-std::string Node::EraseKeys() {
-  if (pki_ == nullptr) return RemovedMessage();
-  join_port_.reset();
-  const absl::Status erased = pki_->Erase();
-  if (erased.ok()) return std::string(ErasedError().message());
-  spdlog::error("cannot erase the keys; delete them yourself: {}", std::string(erased.message()));
-  return RemovedMessage();
-}
-
-void Node::LeaveIfScaledDown() {
-  if (!declared_->is_watching()) return;
-  server::LeaveIfScaledDown(common_.options, member_->blocking_replica(), &member_->network(),
-                            &lifecycle_);
+std::string Node::LeaveForGood() {
+  std::string message = RemovedMessage();
+  for (const auto& feature : features_) message = feature->OnRemovedForGood().value_or(message);
+  return message;
 }
 
 void Node::Stop() {
@@ -165,39 +99,6 @@ absl::StatusOr<std::shared_ptr<void>> Node::OpenEmptyPeerPort(const MethodRows* 
   auto port = std::make_shared<Front>(PeerFrontOptions(common_.options, security_.peer_tls()));
   STELE_TRY(port->Start(methods, NoHttpRoutes()));
   return port;
-}
-
-void Node::AttachProtection() {
-  protection_ = std::make_unique<Protection>(Protection::Dependencies{
-      member_->blocking_replica(), pki_, root_password_hash_, member_->boot().origin(),
-      [this] { security_.CloseFormerTransport(); }});
-  member_->Attach({.applied = [this](const auto& output) { security_.OnAuthOutput(output); },
-                   .store_replaced = [this] { security_.OnStoreReplaced(); },
-                   .prepare = [this] { return protection_->CheckNewAuthorities(); },
-                   .is_final = [](const absl::Status& /*status*/) { return true; }});
-  const auto stop = [this] {
-    protection_.reset();
-    join_port_.reset();
-  };
-  member_->Attach({.prepare = [this] { return PrepareCluster(); }, .stop = stop});
-}
-
-void Node::AttachQuotas() {
-  Replica* const replica = &member_->replica();
-  auto* const quotas = &services_->quotas();
-  Feature feature;
-  feature.applied = [=](const storage::ApplyOutput& output) {
-    // Only the member that took a request counts it, as with refusals.
-    for (const auto& [request, excess] : output.quota_warnings) {
-      if (replica->proposals().IsAwaited(request)) quotas->NoteWarning(excess);
-    }
-  };
-  feature.settings_changed = [=] { quotas->OnSettings(*replica->View()); };
-  feature.report = [=](MetricValues* values) {
-    values->quotas =
-        std::make_shared<std::vector<stelepb::QuotaUse>>(quotas->Use(*replica->View()));
-  };
-  member_->Attach(std::move(feature));
 }
 
 MetricValues Node::Metrics() const {
@@ -240,7 +141,6 @@ MetricValues Node::Metrics() const {
   values.unconfirmed_checks = member_->maintenance().state_watch().unconfirmed();
   values.failing_tasks = common_.host.task_failures().Lasting();
   values.service = replica.service();
-  member_->Report(&values);
   values.scrub_rounds = member_->maintenance().scrub().rounds();
   values.scrub_bytes = member_->maintenance().scrub().bytes();
   values.limit_hits = common_.limit_hits.get();
@@ -259,7 +159,13 @@ MetricValues Node::Metrics() const {
   if (security_.peer_tls() != nullptr) {
     values.peer_certificate_end = security_.peer_tls()->CertificateEnd();
   }
-  AddClusterValues(*view, &values);
+  values.peer_complaints = common_.peer_certificates->Complaints();
+  // /metrics needs no login.
+  values.hides_names = view->auth().enabled() && !common_.options.Given("stele-metrics-hide-names");
+  values.report_features = [this](auto* report) { member_->Tell(&Feature::Report, report); };
+  values.add_of_features = [this](const auto& report, bool hides_names, Families* families) {
+    member_->Tell(&Feature::AddMetrics, report, hides_names, families);
+  };
   values.promotions = member_->peers().membership().promotions();
   values.peers = member_->peers().transport().Values();
   values.timings = latency_->timings();
@@ -273,28 +179,6 @@ MetricValues Node::Metrics() const {
   values.methods = services_->methods();
   values.fronts = listeners_->client_front().Meters();
   return values;
-}
-
-void Node::AddClusterValues(const storage::ReadView& view, MetricValues* values) const {
-  if (const std::optional<stelepb::SpareReport> spares = member_->replacer().report()) {
-    values->spares = std::make_shared<const stelepb::SpareReport>(*spares);
-    values->lacks_spare = spares->replace_after_ms() > 0 && spares->healthy_spares().empty();
-  }
-  values->replacements = member_->replacer().replacements();
-  // An observer has the users of its source, and cannot add any.
-  values->lacks_protection =
-      LacksProtection(view, pki_ != nullptr && !common_.options.follow_read_only);
-  values->peer_complaints = common_.peer_certificates->Complaints();
-  // /metrics needs no login.
-  values->hides_names = view.auth().enabled() && !common_.options.Given("stele-metrics-hide-names");
-  if (pki_ == nullptr) return;
-  const pki::Registry registry = pki::Registry::Of(view.Settings("pki/"));
-  values->renews_certificates = true;
-  values->removed_key_holders = pki::RemovedKeyHolders(registry);
-  values->rotates_authorities = registry.authorities.step() != stelepb::Authorities::STABLE;
-  for (const auto& [name, client] : registry.clients) {
-    values->expiring_client_certificates += pki::IsExpiring(client, absl::Now()) ? 1 : 0;
-  }
 }
 
 }  // namespace stele::server

@@ -9,11 +9,10 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "src/server/enrolment/protection.h"
+#include "src/server/member/cluster_member.h"
+#include "src/server/member/common.h"
+#include "src/server/member/latency_monitor.h"
 #include "src/server/node/client_services.h"
-#include "src/server/node/cluster_member.h"
-#include "src/server/node/common.h"
-#include "src/server/node/join_port.h"
 #include "src/server/node/listeners.h"
 #include "src/server/node/security.h"
 #include "src/server/peer/grpc_peer_network.h"
@@ -21,16 +20,10 @@
 
 namespace stele::server {
 
-class Backup;
-class DeclaredState;
-class Follower;
-class LatencyMonitor;
-class Source;
-
 class Node {
  public:
-  // All outlive the node. `pki` is null unless the member manages its certificates.
-  Node(const Options* options, Host* host, MemberPki* pki);
+  // The pointers outlive the node. The features are configured.
+  Node(const Options* options, Host* host, Features features);
   ~Node();
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
@@ -40,8 +33,8 @@ class Node {
   absl::Status ServePeers();
   absl::Status ServeClients();
 
-  // Before Stop; see scale_down.h. REQUIRES: lifecycle().raft_runs().
-  void LeaveIfScaledDown();
+  // Before Stop, if a signal has asked for it. REQUIRES: lifecycle().raft_runs().
+  void OnStopAsked() { member_->Tell(&Feature::OnStopAsked); }
 
   // Hands leadership over, lets running calls finish, and makes everything durable. Idempotent.
   void Stop();
@@ -52,23 +45,16 @@ class Node {
   // REQUIRES: lifecycle().removed().
   std::string RemovedMessage() const { return member_->RemovedMessage(); }
   bool Return(const std::function<bool()>& give_up);
-  // Erases the keys of a managed member that will not return. Returns the message to exit with.
-  std::string EraseKeys();
+  // For a member that will not return. Returns the message to exit with.
+  std::string LeaveForGood();
 
  private:
   absl::Status Open();
-  absl::Status MakeFollower();
-  absl::Status PrepareCluster();
   MetricValues Metrics() const;
   absl::StatusOr<std::shared_ptr<void>> OpenEmptyPeerPort(const MethodRows* methods) const;
-  void AttachProtection();
-  void AttachQuotas();
-  void AddClusterValues(const storage::ReadView& view, MetricValues* values) const;
 
   // A part uses those above it, and is destroyed before them.
   const Common common_;
-  MemberPki* const pki_;
-  std::string root_password_hash_;  // of --initial-root-password-file
   storage::PosixFileSystem file_system_;
   LocalDisk disk_{&file_system_};
   Lifecycle lifecycle_{&common_.host};
@@ -77,14 +63,9 @@ class Node {
   std::unique_ptr<GrpcPeerNetwork> network_;
   std::unique_ptr<ClusterMember> member_;
   std::unique_ptr<LatencyMonitor> latency_;
-  std::unique_ptr<Backup> backup_;
-  std::unique_ptr<Source> source_;
-  std::unique_ptr<Follower> follower_;
+  Features features_;
   std::unique_ptr<ClientServices> services_;
   std::unique_ptr<Listeners> listeners_;
-  std::unique_ptr<JoinPort> join_port_;  // null without `pki_`
-  std::unique_ptr<Protection> protection_;
-  std::unique_ptr<DeclaredState> declared_;
   bool stopped_ = false;
 };
 

@@ -167,8 +167,8 @@ absl::Status Security::OpenAudit() {
   return absl::OkStatus();
 }
 
-void Security::MakeAuth(Replica* replica) {
-  replica_ = replica;
+absl::Status Security::Attach(Member* member) {
+  replica_ = &member->replica();
   LoadRevocations();
   if (options_.manages_certificates) {
     sweep_ = std::make_unique<RepeatingTask>(&common_.host, "cannot close ended connections",
@@ -185,13 +185,14 @@ void Security::MakeAuth(Replica* replica) {
   gate_keeper_ =
       std::make_unique<AuthGate>(options, &replica_->reads(), tokens_.get(), token_signer_.get());
   gate_keeper_->OnAuthState(replica_->View()->auth());
+  return absl::OkStatus();
 }
 
 void Security::LoadRevocations() {
   revocation_gate_->Update(pki::Registry::Of(replica_->View()->Settings("pki/")));
 }
 
-void Security::OnAuthOutput(const storage::ApplyOutput& output) {
+void Security::OnApplied(const storage::ApplyOutput& output) {
   if (output.settings_changed) LoadRevocations();
   if (!output.token_changes.empty()) tokens_->Apply(output.token_changes);
   if (!output.auth_changed) return;

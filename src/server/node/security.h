@@ -9,8 +9,8 @@
 #include "src/server/auth/auth_gate.h"
 #include "src/server/auth/token_signer.h"
 #include "src/server/auth/token_table.h"
-#include "src/server/node/common.h"
-#include "src/server/node/replica.h"
+#include "src/server/member/common.h"
+#include "src/server/member/feature.h"
 #include "src/server/peer/former_transport.h"
 #include "src/server/peer/peer_dialer.h"
 #include "src/server/runtime/repeating_task.h"
@@ -20,7 +20,8 @@
 
 namespace stele::server {
 
-class Security {
+// It is attached before all other features, so that it hears of each change first.
+class Security final : public Feature {
  public:
   explicit Security(const Common* common) : common_(*common), options_(common->options) {}
 
@@ -28,12 +29,12 @@ class Security {
   absl::Status OpenTls();
   absl::Status LoadTokenSigner();
   absl::Status OpenAudit();
-  void MakeAuth(Replica* replica);
+  absl::Status Attach(Member* member) override;
 
   // On the apply thread, before the events of the same pass: whoever may not see them any more must
   // not.
-  void OnAuthOutput(const storage::ApplyOutput& output);
-  void OnStoreReplaced();
+  void OnApplied(const storage::ApplyOutput& output) override;
+  void OnStoreReplaced() override;
 
   // Null: no port of clients can have TLS.
   const std::shared_ptr<TlsLayer>& client_tls() const { return client_tls_; }

@@ -7,13 +7,11 @@
 #include "spdlog/spdlog.h"
 #include "src/base/prefix.h"
 #include "src/base/status_macros.h"
-#include "src/server/enrolment/first_start.h"
 #include "src/server/flags/srv_discovery.h"
 #include "src/server/front/http_routes.h"
-#include "src/server/import/etcd_import.h"
-#include "src/server/import/etcd_origin.h"
 #include "src/server/node/listeners.h"
 #include "src/server/recovery/node_parts.h"
+#include "src/server/start/first_start.h"
 #include "src/storage/member/listed_urls.h"
 
 namespace stele::server {
@@ -23,7 +21,7 @@ constexpr absl::Duration kDiscoveryTimeout = absl::Minutes(1);
 constexpr absl::Duration kOwnNameTimeout = absl::Seconds(30);  // as in etcd
 
 absl::Status ServePeerPortDuring(const Common& common, const MethodTable* methods,
-                                 ImportingProcess::Work work) {
+                                 Starting::Work work) {
   Security security(&common);
   STELE_TRY(security.OpenTls());
   Front port(PeerFrontOptions(common.options, security.peer_tls()));
@@ -38,7 +36,7 @@ absl::Status ServePeerPortDuring(const Common& common, const MethodTable* method
 class StartPhases {
  public:
   StartPhases(Options flags, const StartingProcess& process)
-      : process_(process), configuration_{std::move(flags), nullptr} {}
+      : process_(process), options_(std::move(flags)) {}
 
   absl::Status Run() {
     STELE_TRY(Import());
@@ -52,47 +50,36 @@ class StartPhases {
  private:
   // Converts the data directory if it is etcd's.
   absl::Status Import() {
-    Options& options = configuration_.options;
-    STELE_TRY_ASSIGN(auto origin, FindEtcdOrigin(process_.files, &options));
-    if (origin != nullptr) {
-      const Common common{options, *process_.host};
-      absl::Status status = ImportEtcdData(
-          options, origin->paths,
-          {.host = process_.host,
-           .store_options = common.memory_budget.state_machine,
-           .while_serving = std::bind_front(ServePeerPortDuring, std::cref(common)),
-           .give_up = [this] {
-             return process_.is_stop_asked("importing etcd's data", /*advances=*/true);
-           }});
-      if (!status.ok()) return status;
-      origin.reset();
+    Options& options = options_;
+    for (const auto& feature : *process_.features) {
+      STELE_TRY(feature->PrepareData(&options, starting_));
     }
     // Opening the directory puts the data in place, where the next phase looks for it.
     if (!DataDir::IsSwitching(process_.files, options.data_dir)) return absl::OkStatus();
     return DataDir::Open(process_.files, options.data_dir).status();
   }
 
-  // Settles the member's addresses, peers and certificates. The configuration is final afterwards.
+  // Settles the member's addresses, peers and certificates. The options are final afterwards.
   absl::Status Enrol() {
-    Options& options = configuration_.options;
+    Options& options = options_;
     STELE_TRY(CheckIsNotLeftFromFirstStart(process_.files, options));
     STELE_TRY(DiscoverMembers(&options, kDiscoveryTimeout, give_up_));
     STELE_TRY(AwaitOwnName(options));
     options.initial_advertise_peer_urls =
         AsListed(options.initial_members, options.name, options.initial_advertise_peer_urls);
-    STELE_TRY_ASSIGN(configuration_,
-                     StartSecurely(options, {CheckAddresses, give_up_, NoHttpRoutes(),
-                                             process_.host, process_.files}));
+    for (const auto& feature : *process_.features) {
+      STELE_TRY(feature->Configure(&options, starting_));
+    }
     return absl::OkStatus();
   }
 
   // Recovers the WAL and the store. A member without data bootstraps or joins a cluster.
   absl::Status Open() {
-    const Options& options = configuration_.options;
+    const Options& options = options_;
     const bool searches = (options.replicas > 0 || options.manages_certificates) &&
                           !DataDir::HoldsOwnData(process_.files, options.data_dir);
     if (!searches) activity_ = "opening the data directory";
-    STELE_TRY_ASSIGN(member_, process_.make_member(std::move(configuration_), give_up_));
+    STELE_TRY_ASSIGN(member_, process_.make_member(std::move(options_), give_up_));
     return member_->Recover(give_up_);
   }
 
@@ -132,7 +119,9 @@ class StartPhases {
   }
 
   const StartingProcess& process_;
-  Configuration configuration_;  // Open passes it to the process
+  const Starting starting_{process_.host,  process_.files,      process_.is_stop_asked,
+                           CheckAddresses, ServePeerPortDuring, NoHttpRoutes()};
+  Options options_;  // Open passes them to the process
   ClusterMember* member_ = nullptr;
   std::string_view activity_ = "looking for the cluster";
   // NOLINTNEXTLINE(bugprone-capturing-this-in-member-variable): the object is never copied

@@ -5,8 +5,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
-#include "src/server/enrolment/secure_start.h"
-#include "src/server/node/cluster_member.h"
+#include "src/server/member/cluster_member.h"
 
 namespace stele::server {
 
@@ -14,11 +13,11 @@ namespace stele::server {
 struct StartingProcess {
   Host* host;
   storage::FileSystem* files;
-  // Is called repeatedly during each wait, and ends the start by returning true. `advances` means
-  // that the activity makes progress, so that a service manager should allow it more time.
+  // See Starting in feature.h.
   std::function<bool(std::string_view activity, bool advances)> is_stop_asked;
-  // Locks the data directory and makes the member. The process keeps it and the configuration.
-  std::function<absl::StatusOr<ClusterMember*>(Configuration, const std::function<bool()>& give_up)>
+  const Features* features;  // until make_member is called
+  // Locks the data directory and makes the member. The process keeps it and the final options.
+  std::function<absl::StatusOr<ClusterMember*>(Options, const std::function<bool()>& give_up)>
       make_member;
   // Attaches the member's features, and opens the peer port.
   std::function<absl::Status()> serve_peers;

@@ -8,7 +8,6 @@
 #include "proto/command.pb.h"
 #include "src/base/pki/setting_names.h"
 #include "src/server/runtime/mutation.h"
-#include "src/storage/archive/location.h"
 #include "src/storage/state_machine/command_head.h"
 
 namespace stele::server {
@@ -27,7 +26,7 @@ stelepb::Command CommandOf(const raft::Entry& entry) {
 
 // These settings change in ordinary operation, and no member copies them to a file.
 bool StaysInStore(std::string_view setting) {
-  return setting == archive::kProgressSetting || setting.starts_with(pki::kClientsPrefix) ||
+  return setting == pki::kBackupProgressSetting || setting.starts_with(pki::kClientsPrefix) ||
          setting.starts_with(pki::kInvitesPrefix) || setting == kLeaseCheckpointSetting;
 }
 

@@ -4,6 +4,7 @@
 // the node, after the node's request timeout at the latest; it must not block.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -29,8 +30,10 @@ class WatchersResponse;
 
 namespace stele::server {
 
+class ArchivePort;
 class CallGuard;
 class LargeAnswers;
+class QuotaPort;
 struct ApiMeters;
 
 // Turns a command into a log entry and hands back what apply made of it.
@@ -201,8 +204,11 @@ struct ClientPorts {
   LeaseClock* lease_clock = nullptr;
   MemberChanger* members = nullptr;
   WatchSource* watches = nullptr;
-  CallGuard* guard = nullptr;             // none: everybody may do everything
-  std::function<std::uint64_t()> random;  // 64 random bits; any thread
+  ArchivePort* archive = nullptr;                 // none: there never is an archive
+  std::shared_ptr<QuotaPort> quotas;              // none: no rate is limited
+  const std::atomic<bool>* locked_out = nullptr;  // see AuthGate::set_locked_out
+  CallGuard* guard = nullptr;                     // none: everybody may do everything
+  std::function<std::uint64_t()> random;          // 64 random bits; any thread
   // Runs what reads the whole store, one after another, on a thread that nobody else waits for.
   std::function<void(absl::AnyInvocable<void()>)> in_background;
   // Runs a piece of a long answer; the pieces of all calls take turns on one thread.

@@ -26,9 +26,10 @@ struct StartContext {
   OpenPeerPort open_peer_port;
 };
 
-// `is_founding`: --init has made CAs for a cluster that has not served yet.
-inline Discovery DiscoveryOf(const Options& options, bool is_founding) {
-  if (options.manages_certificates) return is_founding ? Discovery::kNewList : Discovery::kEnrolled;
+inline Discovery DiscoveryOf(const Options& options) {
+  if (options.manages_certificates) {
+    return options.is_founding ? Discovery::kNewList : Discovery::kEnrolled;
+  }
   if (options.replicas > 0) return Discovery::kPods;
   return options.initial_cluster_state == "existing" ? Discovery::kExistingList
                                                      : Discovery::kNewList;

@@ -9,11 +9,11 @@
 #include "src/base/text/printable.h"
 #include "src/base/text/time_text.h"
 #include "src/command/runner.h"
+#include "src/features/backup/archive/location.h"
 #include "src/stele/backup/result_output.h"
 #include "src/stele/backup/stored_config.h"
 #include "src/stele/status/backup_text.h"
 #include "src/stele/status/commands.h"
-#include "src/storage/archive/location.h"
 
 namespace stele::backup {
 namespace {

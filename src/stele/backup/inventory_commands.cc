@@ -9,10 +9,10 @@
 #include "src/base/text/columns.h"
 #include "src/base/text/json_fields.h"
 #include "src/command/runner.h"
+#include "src/features/backup/archive/prune.h"
 #include "src/stele/backup/commands.h"
 #include "src/stele/backup/result_output.h"
 #include "src/stele/backup/scratch_store.h"
-#include "src/storage/archive/prune.h"
 
 namespace stele::backup {
 namespace {

@@ -7,11 +7,11 @@
 #include "absl/strings/str_cat.h"
 #include "src/base/status_macros.h"
 #include "src/command/printer.h"
+#include "src/features/backup/archive/source_time.h"
 #include "src/stele/backup/commands.h"
 #include "src/stele/backup/scratch_store.h"
 #include "src/stele/history/command_parts.h"
 #include "src/stele/history/commands.h"
-#include "src/storage/archive/source_time.h"
 #include "src/storage/state_machine/refound.h"
 
 namespace stele::backup {

@@ -14,10 +14,10 @@
 #include "src/command/exit_status.h"
 #include "src/command/poll.h"
 #include "src/command/runner.h"
+#include "src/features/backup/archive/location.h"
+#include "src/features/backup/archive/losses.h"
 #include "src/stele/status/backup_text.h"
 #include "src/stele/status/commands.h"
-#include "src/storage/archive/location.h"
-#include "src/storage/archive/losses.h"
 
 namespace stele::backup {
 namespace {

@@ -13,15 +13,15 @@
 #include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/command/runner.h"
+#include "src/features/backup/archive/checker.h"
+#include "src/features/backup/archive/key_chain.h"
+#include "src/features/backup/archive/retention.h"
+#include "src/features/backup/archive/succession.h"
 #include "src/stele/backup/commands.h"
 #include "src/stele/backup/result_output.h"
 #include "src/stele/backup/scratch_store.h"
 #include "src/stele/backup/stored_config.h"
 #include "src/stele/offline/archive_flags.h"
-#include "src/storage/archive/checker.h"
-#include "src/storage/archive/key_chain.h"
-#include "src/storage/archive/retention.h"
-#include "src/storage/archive/succession.h"
 
 namespace stele::backup {
 namespace {

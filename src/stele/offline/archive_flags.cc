@@ -13,7 +13,7 @@
 #include "src/base/status_macros.h"
 #include "src/base/text/time_text.h"
 #include "src/command/runner.h"
-#include "src/storage/archive/s3_credentials.h"
+#include "src/features/backup/archive/s3_credentials.h"
 
 namespace stele::cli {
 

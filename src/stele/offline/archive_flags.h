@@ -7,7 +7,7 @@
 #include "absl/status/statusor.h"
 #include "src/command/flags.h"
 #include "src/command/progress.h"
-#include "src/storage/archive/restore.h"
+#include "src/features/backup/archive/restore.h"
 
 namespace stele::cli {
 

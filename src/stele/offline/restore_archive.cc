@@ -4,7 +4,7 @@
 
 #include "src/base/status_macros.h"
 #include "src/command/exit_status.h"
-#include "src/storage/archive/restore.h"
+#include "src/features/backup/archive/restore.h"
 #include "src/storage/posix_file_system.h"
 
 namespace stele::cli {

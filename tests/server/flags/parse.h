@@ -7,8 +7,16 @@
 #include <vector>
 
 #include "src/server/flags/command_line.h"
+#include "src/server/member/feature.h"
 
 namespace stele::server {
+
+// The tests see all flags of steled.
+class AllFlags final : public ::testing::Environment {
+  void SetUp() override { AddFlagsOf(MakeFeatures()); }
+};
+inline const ::testing::Environment* const kAllFlags =
+    ::testing::AddGlobalTestEnvironment(new AllFlags);
 
 inline absl::StatusOr<CommandLine> Parse(const std::vector<std::string>& arguments,
                                          const Environment& environment = {}) {

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "src/server/api/method_rows.h"
-#include "src/server/node/apply_stage.h"
+#include "src/server/member/apply_stage.h"
 #include "src/server/rpc/ports.h"
 #include "src/server/watch/watch_service.h"
 #include "src/storage/member/current_store.h"

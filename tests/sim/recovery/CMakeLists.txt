@@ -5,7 +5,7 @@ stele_library(stele_sim_recovery_world
           feature_history.cc power_cut_history.cc rotation_model.cc sim_bucket.cc pod_history.cc link_history.cc
           dial_history.cc follow_clients.cc follow_history.cc sim_etcd.cc learner_history.cc
           call_clients.cc call_history.cc caller.cc client_methods.cc promises.cc
-  LIBS stele_engine_mem stele_node stele_sim_world)
+  LIBS stele_engine_mem stele_features stele_node stele_sim_world)
 stele_unity_group(follow_clients.cc follow_history.cc sim_etcd.cc)
 stele_unity_group(dial_history.cc learner_history.cc link_history.cc pod_history.cc)
 stele_unity_group(call_clients.cc call_history.cc caller.cc client_methods.cc promises.cc)

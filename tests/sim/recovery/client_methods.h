@@ -3,7 +3,7 @@
 #pragma once
 
 #include "src/server/api/method_rows.h"
-#include "src/server/node/cluster_member.h"
+#include "src/server/member/cluster_member.h"
 #include "src/server/watch/internal_watch.h"
 
 namespace stele::sim {

@@ -3,8 +3,13 @@
 #include <utility>
 
 #include "spdlog/spdlog.h"
+#include "src/base/status_macros.h"
+#include "src/features/backup/feature.h"
+#include "src/features/follow/feature.h"
+#include "src/features/import/feature.h"
+#include "src/features/pods/feature.h"
+#include "src/features/spares/feature.h"
 #include "src/server/flags/command_line.h"
-#include "src/server/node/following.h"
 #include "src/server/node/start_phases.h"
 #include "tests/sim/journal.h"
 
@@ -12,6 +17,7 @@ namespace stele::sim {
 namespace {
 
 server::Options ParseOptions(const std::vector<std::string>& arguments) {
+  server::AddFlagsOf(server::MakeFeatures());
   absl::StatusOr<server::CommandLine> line = server::ParseCommandLine(arguments, {});
   if (!line.ok()) throw Violation("refused flags: " + std::string(line.status().message()));
   return std::move(line->options);
@@ -65,13 +71,22 @@ void Daemon::End(bool starts_over) {
 }
 
 absl::Status Daemon::Start() {
-  const auto make_member = [this](server::Configuration configuration, const auto& /*give_up*/) {
-    options_ = std::move(configuration.options);
+  features_.push_back(server::MakeImportFeature());
+  features_.push_back(server::MakeSparesFeature());
+  features_.push_back(server::MakePodsFeature());
+  features_.push_back(server::MakeBackupFeature(
+      [this](const auto&...) { return deps_.program.open_archive(&host_); }));
+  if (deps_.program.open_source) {
+    features_.push_back(server::MakeFollowFeature(
+        [this](auto* /*member*/) { return deps_.program.open_source(scheduler_, &host_); }));
+  }
+  const auto make_member = [this](server::Options options, const auto& /*give_up*/) {
+    options_ = std::move(options);
     return MakeMember();
   };
   return server::StartMember(
-      options_, {&host_, deps_.disk->files(), [this](auto...) { return IsEnding(); }, make_member,
-                 [this] { return ServePeers(); }, absl::OkStatus});
+      options_, {&host_, deps_.disk->files(), [this](auto...) { return IsEnding(); }, &features_,
+                 make_member, [this] { return ServePeers(); }, absl::OkStatus});
 }
 
 absl::StatusOr<server::ClusterMember*> Daemon::MakeMember() {
@@ -90,13 +105,8 @@ absl::StatusOr<server::ClusterMember*> Daemon::MakeMember() {
 
 absl::Status Daemon::ServePeers() {
   has_parts_ = true;
-  backup_ = std::make_unique<server::Backup>(
-      &common_, deps_.disk, member_.get(), nullptr,
-      [this](const auto&...) { return deps_.program.open_archive(&host_); });
-  if (deps_.program.open_source) {
-    source_ = deps_.program.open_source(scheduler_, &host_);
-    follower_ = server::AttachFollower(common_, member_.get(), source_.get());
-  }
+  for (const auto& feature : features_) STELE_TRY(member_->Attach(feature.get()));
+  member_->Tell(&server::Feature::Connect, &ports_);
   if (deps_.program.open_client_port) client_methods_ = deps_.program.open_client_port(this);
   deps_.switchboard->Listen(options_.initial_advertise_peer_urls.front(),
                             {deps_.machine, scheduler_, member_->peers().methods()});

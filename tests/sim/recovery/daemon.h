@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
+#include "src/features/backup/archive/location.h"
+#include "src/features/follow/source.h"
 #include "src/server/flags/options.h"
-#include "src/server/follow/follower.h"
-#include "src/server/node/backup.h"
-#include "src/server/node/cluster_member.h"
+#include "src/server/member/cluster_member.h"
 #include "tests/sim/recovery/sim_host.h"
 #include "tests/sim/recovery/switchboard.h"
 
@@ -65,7 +65,8 @@ class Daemon {
   bool runs_raft() const { return is_alive() && lifecycle_.raft_runs(); }
   // REQUIRES: is_ready() or runs_raft().
   server::ClusterMember& member() const { return *member_; }
-  server::Follower& follower() const { return *follower_; }  // only with a source
+  // With a source, these lead to its forwarder.
+  const server::ClientPorts& ports() const { return ports_; }
   SimHost& host() { return host_; }
   // Runs `task` in the process, unless that ends first.
   void Post(Scheduler::Task task) { scheduler_->After(0, std::move(task)); }
@@ -88,9 +89,8 @@ class Daemon {
   std::unique_ptr<server::DataDir> data_dir_;
   std::unique_ptr<server::MethodTable> client_methods_;
   std::unique_ptr<server::ClusterMember> member_;
-  std::unique_ptr<server::Backup> backup_;
-  std::unique_ptr<server::Source> source_;
-  std::unique_ptr<server::Follower> follower_;
+  server::Features features_;
+  server::ClientPorts ports_;
   bool has_parts_ = false;
   bool is_ready_ = false;
   bool stop_asked_ = false;

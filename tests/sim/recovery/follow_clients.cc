@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "src/features/follow/forwarder.h"
 #include "tests/sim/journal.h"
 
 namespace stele::sim {
@@ -39,7 +40,7 @@ void FollowClients::AtMember(std::function<void(server::Forwarder&)> task) {
   Machine* const machine = site_.machines()[random_.Below(site_.machines().size())];
   if (!machine->is_ready()) return;
   machine->daemon()->Post([daemon = machine->daemon(), task = std::move(task)] {
-    task(daemon->follower().forwarder());
+    task(*static_cast<server::Forwarder*>(daemon->ports().proposer));
   });
 }
 

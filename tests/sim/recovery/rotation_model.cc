@@ -6,8 +6,8 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "src/base/pki/setting_names.h"
-#include "src/server/enrolment/member_pki.h"
-#include "src/server/enrolment/rotation.h"
+#include "src/features/pki/member_pki.h"
+#include "src/features/pki/rotation.h"
 #include "src/server/runtime/awaited.h"
 #include "tests/sim/journal.h"
 

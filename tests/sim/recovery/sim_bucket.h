@@ -7,8 +7,8 @@
 #include <set>
 #include <string>
 
+#include "src/features/backup/archive/location.h"
 #include "src/server/runtime/host.h"
-#include "src/storage/archive/location.h"
 #include "tests/sim/event_queue.h"
 #include "tests/sim/random_stream.h"
 

@@ -9,7 +9,7 @@
 #include <set>
 #include <string>
 
-#include "src/server/follow/source.h"
+#include "src/features/follow/source.h"
 #include "src/server/runtime/host.h"
 #include "src/storage/mvcc/state_machine.h"
 #include "tests/sim/random_stream.h"

@@ -246,9 +246,10 @@ class SpareHistory {
   }
 
   bool IsAboutToReplace() const {
-    const auto report = Leader()->daemon()->member().replacer().report();
-    return report && !report->silent_voters().empty() &&
-           report->silent_voters(0).replaced_in_ms() <= 1100;
+    stelepb::ReportResponse report;
+    Leader()->daemon()->member().Tell(&server::Feature::Report, &report);
+    const auto& silent = report.spares().silent_voters();
+    return !silent.empty() && silent[0].replaced_in_ms() <= 1100;
   }
 
   void Disturb() {

@@ -20,7 +20,7 @@ endfunction()
 
 add_executable(steled_manual steled_manual.cc)
 stele_optimize(0 stele_manual_page steled_manual)
-target_link_libraries(steled_manual PRIVATE stele_manual_page stele_flags)
+target_link_libraries(steled_manual PRIVATE stele_manual_page stele_features)
 stele_manual_file(steled.8 COMPONENT server DESTINATION man/man8 COMMAND steled_manual page)
 stele_manual_file(stele.yaml COMPONENT server DESTINATION doc/stele-server/examples
                   COMMAND steled_manual config)

@@ -11,6 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "fmt/format.h"
 #include "src/server/flags/flag_table.h"
+#include "src/server/member/feature.h"
 #include "tools/release/manual/page.h"
 
 namespace stele::manual {
@@ -189,6 +190,7 @@ int main(int argc, char** argv) {
     std::fputs("steled_manual: say page or config\n", stderr);
     return 2;
   }
+  stele::server::AddFlagsOf(stele::server::MakeFeatures());
   const std::string text =
       wish == "page" ? stele::manual::SteledPage() : stele::manual::SampleConfig();
   return std::fputs(text.c_str(), stdout) < 0 ? 1 : 0;

@@ -1,7 +1,0 @@
-# --init and --join: the member's own certificates, the join port, and the rotation of CAs.
-stele_library(stele_enrolment
-  SOURCES authority_sync.cc initial_auth.cc join_service.cc member_pki.cc
-          adoption.cc first_start.cc former_flags.cc join_calls.cc obtain_authorities.cc protection.cc
-          rotation.cc secure_start.cc used_directory.cc
-  LIBS stele_pki stele_start)
-stele_optimize(1 COLD stele_enrolment)
