@@ -163,7 +163,7 @@ absl::Status FlagSet::ParseLong(const std::vector<std::string>& words, size_t& a
   const size_t equals = word.find('=');
   const std::string name = word.substr(2, equals == std::string::npos ? equals : equals - 2);
   Flag* flag = Find(name);
-  if (flag == nullptr) return absl::InvalidArgumentError(absl::StrCat("unknown flag: --", name));
+  if (flag == nullptr) return absl::NotFoundError(absl::StrCat("unknown flag: --", name));
   if (equals != std::string::npos) return Assign(*flag, word.substr(equals + 1));
   if (flag->is_bool) return Assign(*flag, "true");
   if (at + 1 == words.size()) {
@@ -178,7 +178,7 @@ absl::Status FlagSet::ParseShort(const std::vector<std::string>& words, size_t& 
     const Flag* known = FindShorthand(word[i]);
     const std::string letter = absl::StrCat("'", std::string(1, word[i]), "' in ", word);
     if (known == nullptr) {
-      return absl::InvalidArgumentError(absl::StrCat("unknown shorthand flag: ", letter));
+      return absl::NotFoundError(absl::StrCat("unknown shorthand flag: ", letter));
     }
     Flag& flag = *Find(known->name);
     const std::string rest = word.substr(i + 1);
@@ -246,6 +246,16 @@ absl::Status FlagSet::SetDefault(const std::string& name, const std::string& val
   absl::Status assigned = Assign(*flag, value);
   flag->given = false;
   return assigned;
+}
+
+std::optional<int64_t> ParseWholeSeconds(const std::string& text) {
+  absl::StatusOr<absl::Duration> span = text::ParseDuration(text);
+  if (!span.ok()) span = text::ParseDuration(text + "s");
+  if (!span.ok() || *span < absl::Seconds(1) || *span > 100 * 365 * absl::Hours(24) ||
+      *span % absl::Seconds(1) != absl::ZeroDuration()) {
+    return std::nullopt;
+  }
+  return absl::ToInt64Seconds(*span);
 }
 
 std::string FlagLines(const FlagSet& flags) {

@@ -57,6 +57,7 @@ class FlagSet {
   void Shorthand(char letter) { flags_.back().shorthand = letter; }
 
   // Sets the targets and answers the arguments. The message of an error is one line for the user.
+  // An unknown flag gives NotFound.
   absl::StatusOr<std::vector<std::string>> Parse(const std::vector<std::string>& words);
 
   // The words up to the `--` that are neither flags nor their values, as indices into `words`.
@@ -84,6 +85,9 @@ class FlagSet {
   std::vector<Flag> flags_;
   std::optional<size_t> arguments_before_dash_;
 };
+
+// `90` or `1m30s`, as --ttl takes them. None unless that is whole seconds, from 1 to 100 years.
+std::optional<int64_t> ParseWholeSeconds(const std::string& text);
 
 // One line of help for each flag.
 std::string FlagLines(const FlagSet& flags);

@@ -1,6 +1,5 @@
 #include "src/command/dns/local_networks.h"
 
-#include <arpa/inet.h>
 #include <ifaddrs.h>
 #include <net/if.h>
 #include <netinet/in.h>
@@ -8,7 +7,7 @@
 #include <algorithm>
 #include <cstring>
 
-#include "absl/strings/numbers.h"
+#include "src/command/system/ipv4.h"
 
 namespace stele::dns {
 namespace {
@@ -55,21 +54,10 @@ std::vector<Interface> ReadInterfaces() {
 }
 
 std::optional<Interface> ParseNetwork(const std::string& text) {
-  const size_t slash = text.find('/');
-  uint32_t length = 0;
-  if (slash == std::string::npos || !absl::SimpleAtoi(text.substr(slash + 1), &length)) {
-    return std::nullopt;
-  }
-  const std::string address = text.substr(0, slash);
-  Interface network = {kMappedLoopback, {}};
-  size_t bits = length;
-  if (inet_pton(AF_INET, address.c_str(), &network.address[kMappedPrefixBytes]) == 1) {
-    bits += 8 * kMappedPrefixBytes;
-  } else if (inet_pton(AF_INET6, address.c_str(), network.address.data()) != 1) {
-    return std::nullopt;
-  }
-  if (bits > 8 * network.mask.size()) return std::nullopt;
-  for (size_t bit = 0; bit < bits; ++bit) {
+  const std::optional<IpNetwork> parsed = IpNetwork::Parse(text);
+  if (!parsed) return std::nullopt;
+  Interface network = {parsed->address, {}};
+  for (size_t bit = 0; bit < parsed->length; ++bit) {
     network.mask[bit / 8] |= static_cast<uint8_t>(0x80U >> (bit % 8));
   }
   return network;

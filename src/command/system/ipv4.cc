@@ -9,6 +9,8 @@
 namespace stele {
 namespace {
 
+constexpr uint32_t kMappedBits = 96;
+
 uint32_t MaskOf(int length) { return length == 0 ? 0 : ~uint32_t{0} << (32 - length); }
 
 }  // namespace
@@ -30,16 +32,26 @@ std::string Ipv4::Mac() const {
                          bits & 255);
 }
 
-std::optional<Subnet> Subnet::Parse(const std::string& text) {
+std::optional<IpNetwork> IpNetwork::Parse(const std::string& text) {
   const size_t slash = text.find('/');
-  const std::optional<Ipv4> address = Ipv4::Parse(text.substr(0, slash));
-  int prefix = 0;
-  if (!address || slash == std::string::npos ||
-      !absl::SimpleAtoi(text.substr(slash + 1), &prefix) || prefix < 0 || prefix > 32 ||
-      (address->bits & ~MaskOf(prefix)) != 0) {
+  const bool is_ipv4 = !text.contains(':');
+  const std::string address = (is_ipv4 ? "::ffff:" : "") + text.substr(0, slash);
+  IpNetwork network;
+  if (slash == std::string::npos || !absl::SimpleAtoi(text.substr(slash + 1), &network.length) ||
+      network.length > (is_ipv4 ? 32U : 128U) || (is_ipv4 && !Ipv4::Parse(text.substr(0, slash))) ||
+      inet_pton(AF_INET6, address.c_str(), network.address.data()) != 1) {
     return std::nullopt;
   }
-  return Subnet{*address, prefix};
+  if (is_ipv4) network.length += kMappedBits;
+  return network;
+}
+
+std::optional<Subnet> Subnet::Parse(const std::string& text) {
+  const std::optional<IpNetwork> network = IpNetwork::Parse(text);
+  const std::optional<Ipv4> first = Ipv4::Parse(text.substr(0, text.find('/')));
+  if (!network || !first) return std::nullopt;
+  const Subnet subnet = {*first, static_cast<int>(network->length - kMappedBits)};
+  return subnet.Contains(*first) ? std::optional(subnet) : std::nullopt;
 }
 
 std::string Subnet::Text() const { return absl::StrCat(first.Text(), "/", length); }

@@ -1,6 +1,7 @@
 // IPv4 addresses and subnets as numbers. Text that is made from them is safe in any configuration.
 #pragma once
 
+#include <array>
 #include <compare>
 #include <cstdint>
 #include <optional>
@@ -18,6 +19,14 @@ struct Ipv4 {
 
   // NOLINTNEXTLINE(modernize-use-nullptr): clang-tidy 14 misreads the generated code
   auto operator<=>(const Ipv4&) const = default;
+};
+
+// `10.0.0.0/8` or `fd00::/8`. An IPv4 network is in its IPv6-mapped form, and 96 bits longer.
+struct IpNetwork {
+  std::array<uint8_t, 16> address = {};
+  uint32_t length = 0;
+
+  static std::optional<IpNetwork> Parse(const std::string& text);
 };
 
 struct Subnet {

@@ -6,7 +6,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/base/status_macros.h"
-#include "src/base/text/time_text.h"
 #include "src/client/election.h"
 #include "src/command/command.h"
 #include "src/command/exit_status.h"
@@ -53,10 +52,7 @@ absl::StatusOr<int64_t> HolderTtl(const std::string& text) {
   if (const auto seconds = ParseInt(text, 0); seconds.ok()) {
     return *seconds > 0 ? *seconds : kSessionTtlSeconds;
   }
-  const absl::StatusOr<absl::Duration> ttl = text::ParseDuration(text);
-  if (ttl.ok() && *ttl >= absl::Seconds(1) && *ttl % absl::Seconds(1) == absl::ZeroDuration()) {
-    return absl::ToInt64Seconds(*ttl);
-  }
+  if (const std::optional<int64_t> seconds = ParseWholeSeconds(text)) return *seconds;
   return Failure(kExitError, absl::StrCat("invalid argument ", Quote(text), " for \"--ttl\" flag: ",
                                           ParseInt(text, 0).status().message(),
                                           "\nGive seconds, or a duration of whole seconds."));

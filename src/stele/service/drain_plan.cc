@@ -4,6 +4,7 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "src/base/pki/address.h"
 #include "src/base/pki/client_files.h"
 #include "src/base/status_macros.h"
 #include "src/base/text/nearest.h"
@@ -76,9 +77,8 @@ absl::Status CheckHost(const std::string& host, const DrainTarget& target,
 bool SharesAddress(const InstanceStatus& instance, const DrainTarget& target,
                    const Instances& all) {
   const std::string& address = instance.record.host;
-  const bool is_loopback =
-      address.starts_with("127.") || address == "::1" || address == "localhost";
-  return instance.machine.empty() && instance.state == State::kReady && !is_loopback &&
+  return instance.machine.empty() && instance.state == State::kReady &&
+         !pki::Address{address}.IsLoopback() &&
          std::ranges::any_of(all, [&](const InstanceStatus& other) {
            return other.record.host == address && IsWanted(other) &&
                   std::ranges::contains(target.hosts, other.machine);

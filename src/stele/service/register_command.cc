@@ -35,16 +35,6 @@ absl::StatusOr<client::ServiceInstance> InstanceAt(const std::string& domain,
   return instance;
 }
 
-absl::StatusOr<int64_t> RegistrationTtlSeconds(const std::string& text) {
-  // Plain seconds are accepted too, as by `stele lock --ttl`.
-  absl::StatusOr<absl::Duration> ttl = ParseTimeSpan(text);
-  if (!ttl.ok()) ttl = ParseTimeSpan(text + "s");
-  if (ttl.ok() && *ttl >= absl::Seconds(1) && *ttl % absl::Seconds(1) == absl::ZeroDuration()) {
-    return absl::ToInt64Seconds(*ttl);
-  }
-  return BadUsage("--ttl must be a duration of whole seconds, such as 10s");
-}
-
 // The registration stores the message.
 absl::Status Confirm(const Strings& checks, absl::Duration timeout) {
   absl::Status status = supervisor::RunChecks(checks, {}, timeout);
@@ -69,7 +59,8 @@ class RegisterCommand {
   absl::Status Run(cli::Session& session, const Strings& arguments) const {
     STELE_TRY(domain_.Validate());
     STELE_TRY_ASSIGN(const client::ServiceInstance instance, ParseInstance(arguments));
-    STELE_TRY_ASSIGN(const int64_t ttl, RegistrationTtlSeconds(ttl_));
+    const std::optional<int64_t> ttl = cli::ParseWholeSeconds(ttl_);
+    if (!ttl) return BadUsage("--ttl must be a duration of whole seconds, such as 10s");
     supervisor::Options options = options_;
     options.command.assign(arguments.begin() + 2, arguments.end());
     STELE_TRY(options.Validate());
@@ -96,7 +87,7 @@ class RegisterCommand {
           return RegistrationClaim::Program{running->condition(), running->is_ending()};
         },
         has_check ? "its check passes" : "it is registered, and has no check");
-    client::RegistrationOptions registration = {domain_.value(), ttl};
+    client::RegistrationOptions registration = {domain_.value(), *ttl};
     if (has_check) {
       registration.health = client::ServiceHealth::kStarting;
       registration.confirm =
