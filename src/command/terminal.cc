@@ -61,6 +61,13 @@ void WriteText(std::FILE* stream, std::string_view text, LineColour colour_of) {
 
 void WriteRaw(std::string_view bytes) { WriteAndFlush(stdout, bytes); }
 
+bool IsPersonLooking(bool shows_secrets) {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing sets the environment
+  const bool is_pipeline = std::getenv("CI") != nullptr;
+  return shows_secrets ||
+         (::isatty(STDOUT_FILENO) != 0 && ::isatty(STDERR_FILENO) != 0 && !is_pipeline);
+}
+
 void DisableColours() { colours_are_disabled = true; }
 
 }  // namespace stele::cli

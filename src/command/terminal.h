@@ -26,6 +26,10 @@ void WriteText(std::FILE* stream, std::string_view text, LineColour colour_of = 
 // Writes to the standard output unchanged, also on a terminal.
 void WriteRaw(std::string_view bytes);
 
+// Whether values may be printed: the user has given --show-secrets, or both outputs are a terminal
+// and $CI is not set. Any other output may be a log, and no name or shape tells a secret for sure.
+bool IsPersonLooking(bool shows_secrets);
+
 // For the program under the names of etcd's tools, which have no colours.
 void DisableColours();
 

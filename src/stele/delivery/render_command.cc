@@ -21,13 +21,13 @@
 #include "src/client/boot_time.h"
 #include "src/command/discovery/service.h"
 #include "src/command/result.h"
+#include "src/command/terminal.h"
 #include "src/command/typed_flags.h"
 #include "src/stele/delivery/commands.h"
 #include "src/stele/delivery/renderer.h"
 #include "src/stele/delivery/replica.h"
 #include "src/stele/delivery/stale_files.h"
 #include "src/stele/delivery/suspects.h"
-#include "src/stele/history/change_printer.h"
 #include "src/stele/supervisor/credentials.h"
 #include "src/stele/supervisor/health_monitor.h"
 #include "src/stele/supervisor/process_tree.h"
@@ -194,7 +194,7 @@ class RenderCommand {
       STELE_TRY(CheckPrefix(target.source));
     }
     Hooks hooks = hooks_;
-    hooks.shows_output = history::IsPersonLooking(hooks.shows_output);
+    hooks.shows_output = cli::IsPersonLooking(hooks.shows_output);
     Renderer renderer(std::move(targets), hooks);
     const Wakeups wakeups;
     Replica replica(caller, options, wakeups, files);

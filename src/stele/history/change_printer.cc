@@ -1,15 +1,13 @@
 #include "src/stele/history/change_printer.h"
 
-#include <unistd.h>
-
 #include <cstddef>
-#include <cstdlib>
 
 #include "absl/strings/str_cat.h"
 #include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/base/text/text_file.h"
 #include "src/command/result.h"
+#include "src/command/terminal.h"
 
 namespace stele::history {
 namespace {
@@ -22,12 +20,6 @@ cli::Colour HunkColour(std::string_view line) {
 }
 
 }  // namespace
-
-bool IsPersonLooking(bool shows_secrets) {
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing sets the environment
-  const bool is_pipeline = std::getenv("CI") != nullptr;
-  return shows_secrets || (cli::OutputIsTerminal() && ::isatty(STDERR_FILENO) != 0 && !is_pipeline);
-}
 
 void ViewFlags::Register(cli::FlagSet& flags) {
   flags.AddSwitchOrValue("decode", &decode_,
@@ -45,7 +37,7 @@ absl::StatusOr<values::ViewOptions> ViewFlags::Options() const {
   values::ViewOptions view = {
       .decodes = decode_ == "true" || (decode_ == "auto" && cli::OutputIsTerminal()),
       .masks = !shows_secrets_,
-      .hides_values = hides_values_ || !IsPersonLooking(shows_secrets_)};
+      .hides_values = hides_values_ || !cli::IsPersonLooking(shows_secrets_)};
   if (!view.decodes) return view;
   STELE_TRY_ASSIGN(const auto schema, LoadSchema(descriptors_));
   view.schema = schema;

@@ -5,13 +5,12 @@
 #include <string>
 
 #include "src/command/runner.h"
+#include "src/command/terminal.h"
 #include "src/stele/history/diff_text.h"
 
 namespace stele::history {
 
-// Whether values may be printed: the user has given --show-secrets, or both outputs are a terminal
-// and $CI is not set. Any other output may be a log, and no name or shape tells a secret for sure.
-bool IsPersonLooking(bool shows_secrets);
+using cli::IsPersonLooking;
 
 // --decode, --show-secrets, --no-values and --descriptors.
 class ViewFlags {
