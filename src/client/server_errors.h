@@ -7,6 +7,9 @@
 
 namespace stele::client {
 
+// gRPC's words for a message above a size limit, for which it has no code of its own.
+inline constexpr char kMessageTooLargeWords[] = "larger than max";
+
 inline bool IsUserNotFound(const absl::Status& status) {
   return absl::StrContains(status.message(), "user name not found");
 }
@@ -21,7 +24,7 @@ inline bool HasTooManyOperations(const absl::Status& status) {
 
 inline bool IsRequestTooLarge(const absl::Status& status) {
   return absl::StrContains(status.message(), "request is too large") ||
-         absl::StrContains(status.message(), "larger than max");
+         absl::StrContains(status.message(), kMessageTooLargeWords);
 }
 
 inline bool IsCompacted(const absl::Status& status) {

@@ -2,13 +2,12 @@
 #include <iostream>
 #include <memory>
 
-#include "absl/strings/str_cat.h"
 #include "src/command/command.h"
 #include "src/command/exit_status.h"
+#include "src/command/terminal.h"
 #include "src/command/typed_flags.h"
 #include "src/stele/etcd/advice.h"
 #include "src/stele/etcd/txn_text.h"
-#include "src/stele/history/change_printer.h"
 
 namespace stele::cli {
 namespace {
@@ -21,14 +20,8 @@ absl::Status RunTxn(bool interactive, Session& session, const std::vector<std::s
   auto request = ReadTxn(std::cin, interactive ? &std::cout : nullptr,
                          IsEtcdctl(session) ? Surplus::kIgnored : Surplus::kRefused);
   if (!request.ok()) {
-    const absl::string_view message = request.status().message();
-    const std::size_t line = message.find(": ");
-    if (line == absl::string_view::npos || IsEtcdctl(session) || history::IsPersonLooking(false)) {
-      return request.status();
-    }
-    return Failure(
-        ExitCodeOf(request.status()),
-        absl::StrCat(message.substr(0, line), "; run this on a terminal to see the line"));
+    const bool shows_line = IsEtcdctl(session) || IsPersonLooking(false);
+    return shows_line ? request.status() : WithoutLine(request.status());
   }
   auto client = session.client();
   if (!client.ok()) return client.status();

@@ -25,6 +25,15 @@ absl::Status InvalidInput(const std::string& message) {
   return Failure(kExitInvalidInput, message);
 }
 
+constexpr char kProblemPayload[] = "stele.problem";
+
+// `shown` is made from the input.
+absl::Status InvalidLine(const std::string& problem, const std::string& shown) {
+  absl::Status status = InvalidInput(absl::StrCat(problem, ": ", shown));
+  status.SetPayload(kProblemPayload, absl::Cord(problem));
+  return status;
+}
+
 // The parts of `target("key") op "value"`, as far as they could be read.
 struct ComparisonParts {
   std::string target;
@@ -121,10 +130,9 @@ absl::StatusOr<Arguments> ParseFlags(const std::string& line, std::vector<std::s
   flags.Register(set);
   words.erase(words.begin());
   auto arguments = set.Parse(words);
-  if (!arguments.ok()) return InvalidInput(absl::StrCat("invalid txn request: ", line));
+  if (!arguments.ok()) return InvalidLine("invalid txn request", line);
   if (arguments->size() > 2 && surplus == Surplus::kRefused) {
-    return InvalidInput(
-        absl::StrCat("a request has too many words, so put text with spaces in quotes: ", line));
+    return InvalidLine("a request has too many words, so put text with spaces in quotes", line);
   }
   return arguments;
 }
@@ -171,7 +179,7 @@ absl::StatusOr<std::vector<std::string>> SplitWords(const std::string& line) {
       // Half a word must not become a value.
       auto quoted = Unquote(line.substr(at));
       if (!quoted.ok()) {
-        return InvalidInput(absl::StrCat("invalid syntax, from here on: ", line.substr(at)));
+        return InvalidLine("invalid syntax, from here on", line.substr(at));
       }
       word = quoted->first;
       end = at + quoted->second;
@@ -183,28 +191,27 @@ absl::StatusOr<std::vector<std::string>> SplitWords(const std::string& line) {
 }
 
 absl::StatusOr<Compare> ParseCompare(const std::string& line, Surplus surplus) {
-  const std::string malformed = absl::StrCat("malformed comparison: ", line);
+  const std::string malformed = "malformed comparison";
   const size_t parenthesis = line.find('(');
-  if (parenthesis == std::string::npos) return InvalidInput(malformed);
+  if (parenthesis == std::string::npos) return InvalidLine(malformed, line);
   const ComparisonParts parts = SplitComparison(line, parenthesis);
   if (!parts.complete) {
-    return InvalidInput(absl::StrCat(malformed, "; got ", parts.target, "(", Quote(parts.key), ") ",
-                                     parts.op, " ", Quote(parts.value)));
+    return InvalidLine(malformed, absl::StrCat(line, "; got ", parts.target, "(", Quote(parts.key),
+                                               ") ", parts.op, " ", Quote(parts.value)));
   }
   if (parts.has_surplus && surplus == Surplus::kRefused) {
-    return InvalidInput(
-        absl::StrCat("a line takes one comparison, and all lines must hold: ", line));
+    return InvalidLine("a line takes one comparison, and all lines must hold", line);
   }
   Compare compare;
   compare.set_key(parts.key);
   const absl::Status target = SetTarget(parts, compare);
   if (absl::IsNotFound(target)) {
-    return InvalidInput(absl::StrCat(malformed, " (unknown target ", parts.target, ")"));
+    return InvalidLine(malformed, absl::StrCat(line, " (unknown target ", parts.target, ")"));
   }
   if (!SetResult(parts.op, compare)) {
-    return InvalidInput(absl::StrCat(malformed, " (unknown operator ", parts.op, ")"));
+    return InvalidLine(malformed, absl::StrCat(line, " (unknown operator ", parts.op, ")"));
   }
-  if (!target.ok()) return InvalidInput(absl::StrCat("invalid txn compare request: ", line));
+  if (!target.ok()) return InvalidLine("invalid txn compare request", line);
   return compare;
 }
 
@@ -212,7 +219,7 @@ absl::StatusOr<RequestOp> ParseRequest(const std::string& line, Surplus surplus)
   const absl::StatusOr<std::vector<std::string>> split = SplitWords(line);
   if (!split.ok()) return split.status();
   const std::vector<std::string>& words = *split;
-  if (words.size() < 2) return InvalidInput(absl::StrCat("invalid txn compare request: ", line));
+  if (words.size() < 2) return InvalidLine("invalid txn compare request", line);
   const std::string& command = words[0];
   RequestOp operation;
   if (command == "get") {
@@ -242,7 +249,13 @@ absl::StatusOr<RequestOp> ParseRequest(const std::string& line, Surplus surplus)
     *operation.mutable_request_delete_range() = *std::move(request);
     return operation;
   }
-  return InvalidInput(absl::StrCat("invalid txn request: ", line));
+  return InvalidLine("invalid txn request", line);
+}
+
+absl::Status WithoutLine(const absl::Status& status) {
+  const auto problem = status.GetPayload(kProblemPayload);
+  if (!problem) return status;
+  return InvalidInput(std::string(*problem) + "; run this on a terminal to see the line");
 }
 
 absl::StatusOr<etcdserverpb::TxnRequest> ReadTxn(std::istream& input, std::ostream* prompts,

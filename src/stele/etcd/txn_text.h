@@ -28,6 +28,9 @@ absl::StatusOr<etcdserverpb::RequestOp> ParseRequest(const std::string& line,
 // The words of a line: bare, 'single' or "double" quoted with escapes; those must be right.
 absl::StatusOr<std::vector<std::string>> SplitWords(const std::string& line);
 
+// An error of these functions without the line that it repeats, which may have a value.
+absl::Status WithoutLine(const absl::Status& status);
+
 // Reads all three parts. With `prompts`, each is announced there first.
 absl::StatusOr<etcdserverpb::TxnRequest> ReadTxn(std::istream& input, std::ostream* prompts,
                                                  Surplus surplus = Surplus::kIgnored);
