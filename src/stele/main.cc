@@ -7,14 +7,15 @@
 #include <string>
 #include <vector>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "src/base/status_macros.h"
 #include "src/command/exit_status.h"
 #include "src/command/own_connection.h"
 #include "src/command/progress.h"
 #include "src/command/refusal.h"
 #include "src/command/result.h"
 #include "src/command/runner.h"
+#include "src/command/terminal.h"
 #include "src/stele/completion/candidates.h"
 #include "src/stele/etcd/advice.h"
 #include "src/stele/etcd/all_commands.h"
@@ -31,8 +32,8 @@ constexpr char kFlagsOfEtcdctl[] =
     "bump-revision consistency data-dir dest-cacert dest-cert dest-key dest-password dest-prefix "
     "dest-user initial-advertise-peer-urls initial-cluster initial-cluster-token "
     "initial-memory-map-size lease limit load max-create-rev max-mod-rev max-txn-ops "
-    "min-create-rev "
-    "min-mod-rev name new-user-password order peer-urls prefix rev sort-by ttl wal-dir";
+    "min-create-rev min-mod-rev name new-user-password order peer-urls prefix rev sort-by ttl "
+    "wal-dir";
 
 // A usage error in the form scripts and people know, with where to look.
 absl::Status UsageError(const std::string& message, const std::string& help_of,
@@ -50,6 +51,39 @@ absl::Status WithNextStep(const Command& command, const absl::Status& status) {
   return is_terminal ? Failure(ExitCodeOf(status), message + AdviceFor(message)) : status;
 }
 
+bool HasEtcdName(const std::string& argv0) {
+  return &server::BehaviorOf(argv0) == &server::kUnderEtcdName;
+}
+
+// etcdutl waits this long for a running etcd to unlock its database. Nothing here waits for that.
+void AddLockTimeout(FlagSet& flags) {
+  static absl::Duration ignored;
+  flags.Add("timeout", &ignored, "");
+  flags.LetLastValueWin("timeout");
+}
+
+// All the flags that a command takes, with their targets. `command` is null for a group.
+struct CommandFlags {
+  explicit CommandFlags(const Command* command) {
+    if (command != nullptr) runner = command->prepare(all);
+    const bool is_of_etcd = command != nullptr && !command->is_extension;
+    if (is_of_etcd) all.LetLastValueWin(kFlagsOfEtcdctl);
+    own = all;
+    global.Register(all);
+    if (is_of_etcd && (command->is_local || command->path == "defrag")) AddLockTimeout(all);
+    all.Add("help", &help, "Show this text");
+    all.Shorthand('h');
+    if (command == nullptr) all.Add("all", &lists_all, "");
+  }
+
+  FlagSet all;
+  FlagSet own;
+  Runner runner;
+  GlobalFlags global;
+  bool help = false;
+  bool lists_all = false;
+};
+
 class Program {
  public:
   Program(std::string argv0, std::vector<std::string> words)
@@ -62,36 +96,20 @@ class Program {
       return completion::Complete(commands_, words_[1], words_[2]);
     }
     FlagSet global;
-    GlobalFlags global_flags;
-    global_flags.Register(global);
+    GlobalFlags defaults;
+    defaults.Register(global);
     FlagSet before_command = global;
     AddLockTimeout(before_command);
-    bool help = TakeHelpWord(before_command);
+    const bool has_help_word = TakeHelpWord(before_command);
     const Lookup found = TakeCommandAmongFlags(before_command);
     const Command* const command = found.command;
     if (!found.unknown.empty()) {
       return UnknownCommand(found.group, found.unknown, global, kExitError);
     }
-    FlagSet flags;
-    Runner runner;
-    if (command != nullptr) runner = command->prepare(flags);
-    if (command != nullptr && !command->is_extension) flags.LetLastValueWin(kFlagsOfEtcdctl);
-    const FlagSet own = flags;
-    global_flags.Register(flags);
-    if (command != nullptr && TakesLockTimeout(*command)) AddLockTimeout(flags);
-    flags.Add("help", &help, "Show this text");
-    flags.Shorthand('h');
-    bool lists_all = false;
-    if (command == nullptr) flags.Add("all", &lists_all, "");
-    auto arguments = flags.Parse(words_);
+    CommandFlags flags(command);
+    auto arguments = flags.all.Parse(words_);
     if (!arguments.ok()) {
-      absl::string_view cause = arguments.status().message();
-      // The word may be the value, and so a secret.
-      if (command != nullptr && command->path == "put" && !HasEtcdName() &&
-          absl::StartsWith(cause, "unknown ")) {
-        cause = "unknown flag; write -- before a value that starts with a dash";
-      }
-      return UsageError(absl::StrCat(cause, SuggestFlag(words_, flags)),
+      return UsageError(FlagProblem(arguments.status()) + SuggestFlag(words_, flags.all),
                         command == nullptr ? found.group : command->path);
     }
     const bool has_stray_word =
@@ -99,69 +117,55 @@ class Program {
     if (has_stray_word && !WordsAfter(command->path, commands_).empty()) {
       return UnknownCommand(command->path, arguments->front(), global, kExitBadArguments);
     }
-    if (command == nullptr && found.group.empty() && !lists_all && OutputIsTerminal()) {
+    if (command == nullptr && found.group.empty() && !flags.lists_all && OutputIsTerminal()) {
       Session::Write(ShortHelp(commands_));
       return absl::OkStatus();
     }
-    if (help || command == nullptr) {
+    if (has_help_word || flags.help || command == nullptr) {
       Session::Write(command == nullptr ? HelpOfGroup(found.group, commands_, global)
-                                        : HelpOf(*command, own));
+                                        : HelpOf(*command, flags.own));
       return absl::OkStatus();
     }
     // etcdctl ignores such a word. It is not repeated, because it may be a secret.
-    if (has_stray_word && !HasEtcdName()) {
+    if (has_stray_word && !HasEtcdName(argv0_)) {
       return UsageError(command->path + " takes no arguments", command->path, kExitBadArguments);
     }
-    absl::Status ready = GlobalFlags::ReadEnvironment(global, flags);
-    if (!ready.ok()) return ready;
-    if (ready = global_flags.Check(); !ready.ok()) return ready;
-    if (!command->is_local) {
-      if (ready = global_flags.PrepareForServers(); !ready.ok()) return ready;
-    }
-    NoteOwnConnection(global_flags, flags);
-    Session session(global_flags, argv0_);
-    if (session.format() != Format::kSimple && session.format() != Format::kTable)
-      Progress::Disable();
-    if (session.format() == Format::kJson) ReserveOutputForJson();
-    return WithNextStep(*command, runner(session, *arguments));
+    return RunCommand(*command, global, flags, *arguments);
   }
 
  private:
-  bool HasEtcdName() const { return &server::BehaviorOf(argv0_) == &server::kUnderEtcdName; }
-
-  // etcdutl waits this long for a running etcd to unlock its database. Nothing here waits for that.
-  void AddLockTimeout(FlagSet& flags) {
-    flags.Add("timeout", &lock_timeout_, "");
-    flags.LetLastValueWin("timeout");
+  absl::Status RunCommand(const Command& command, const FlagSet& global, CommandFlags& flags,
+                          const Arguments& arguments) const {
+    STELE_TRY(GlobalFlags::ReadEnvironment(global, flags.all));
+    STELE_TRY(flags.global.Check());
+    if (!command.is_local) STELE_TRY(flags.global.PrepareForServers());
+    NoteOwnConnection(flags.global, flags.all);
+    Session session(flags.global, argv0_);
+    if (session.format() != Format::kSimple && session.format() != Format::kTable)
+      Progress::Disable();
+    if (session.format() == Format::kJson) ReserveOutputForJson();
+    return WithNextStep(command, flags.runner(session, arguments));
   }
 
-  static bool TakesLockTimeout(const Command& command) {
-    return command.path == "defrag" || (command.is_local && !command.is_extension);
+  // A word that is no flag may be a value, and so a secret.
+  std::string FlagProblem(const absl::Status& status) const {
+    std::string problem(status.message());
+    if (!absl::IsNotFound(status) || HasEtcdName(argv0_)) return problem;
+    if (!IsPersonLooking(false)) problem = "unknown flag, which only a terminal shows";
+    return problem + "; write -- before an argument that starts with a dash";
   }
-
-  // The flags of a command, with targets of their own, for trying how it would read the words.
-  struct TrialFlags {
-    explicit TrialFlags(const Command& command) : runner(command.prepare(set)) {
-      if (!command.is_extension) set.LetLastValueWin(kFlagsOfEtcdctl);
-      global.Register(set);
-      if (TakesLockTimeout(command)) set.Add("timeout", &lock_timeout, "");
-    }
-    FlagSet set;
-    Runner runner;
-    GlobalFlags global;
-    absl::Duration lock_timeout;
-  };
 
   // In `--consistency s get a`, only the flags of `get` tell that `s` is a value.
   Lookup TakeCommandAmongFlags(const FlagSet& global) {
     const std::vector<std::string> all = words_;
     Lookup first = TakeCommand(commands_, global, &words_);
-    if (first.command != nullptr && TrialFlags(*first.command).set.Parse(words_).ok()) return first;
+    if (first.command != nullptr && CommandFlags(first.command).all.Parse(words_).ok())
+      return first;
     for (const Command& command : commands_) {
-      const TrialFlags flags(command);
-      if (flags.set.ArgumentPositions(all) == global.ArgumentPositions(all)) continue;
+      const CommandFlags flags(&command);
+      if (flags.all.ArgumentPositions(all) == global.ArgumentPositions(all)) continue;
       std::vector<std::string> rest = all;
-      Lookup found = TakeCommand(commands_, flags.set, &rest);
+      Lookup found = TakeCommand(commands_, flags.all, &rest);
       if (found.command != &command || found.command == first.command) continue;
       words_ = std::move(rest);
       return found;
@@ -197,7 +201,6 @@ class Program {
   const std::string argv0_;
   std::vector<std::string> words_;
   const std::vector<Command> commands_;
-  absl::Duration lock_timeout_;
 };
 
 }  // namespace
@@ -207,9 +210,7 @@ int main(int argc, char** argv) {
   std::ios::sync_with_stdio(false);
   // What it writes of its own accord is for those who develop it; what went wrong we say.
   setenv("GRPC_VERBOSITY", "NONE", 0);  // NOLINT(concurrency-mt-unsafe): there is one thread yet
-  if (&stele::server::BehaviorOf(argv[0]) == &stele::server::kUnderEtcdName) {
-    stele::cli::DisableColours();
-  }
+  if (stele::cli::HasEtcdName(argv[0])) stele::cli::DisableColours();
   stele::cli::Program program(argv[0], {argv + 1, argv + argc});
   absl::Status status = program.Run();
   const bool lost = std::fflush(stdout) != 0 || std::ferror(stdout) != 0;

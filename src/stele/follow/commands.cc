@@ -88,8 +88,7 @@ class PromoteCommand {
         "Automatic compaction ends with the source. If it has --auto-compaction-retention, "
         "check that the members here have that flag and its mode too. Otherwise the history grows "
         "until the quota is full.\nThe source's backups lack all writes from now on, so check "
-        "`stele "
-        "backup status` here.\n",
+        "`stele backup status` here.\n",
         stderr);
     return absl::OkStatus();
   }
