@@ -11,20 +11,32 @@ std::map<std::string, stelepb::Change> LastChanges(const client::Caller& caller,
                                                    std::set<std::string> keys, std::int64_t first,
                                                    std::int64_t last) {
   stelepb::HistoryRequest request;
-  request.set_key(range.key);
-  request.set_range_end(range.end);
   request.set_min_revision(first);
   request.set_max_revision(last);
-  request.set_limit(INT64_MAX);
   std::map<std::string, stelepb::Change> found;
-  while (!keys.empty()) {
+  // One page often has many of the keys. Once it has none, the rest may be far behind.
+  request.set_key(range.key);
+  request.set_range_end(range.end);
+  request.set_limit(INT64_MAX);
+  for (bool is_fruitful = true; is_fruitful && !keys.empty();) {
     const absl::StatusOr<stelepb::HistoryResponse> page = client::History(caller, request);
-    if (!page.ok()) break;
+    if (!page.ok()) return found;
+    const std::size_t before = keys.size();
     for (const stelepb::Change& change : page->changes()) {
       if (keys.erase(change.kv().key()) == 1) found[change.kv().key()] = change;
     }
-    if (page->next_page().empty()) break;
+    if (page->next_page().empty()) return found;
     request.set_page(page->next_page());
+    is_fruitful = keys.size() < before;
+  }
+  request.clear_page();
+  request.clear_range_end();
+  request.set_limit(1);
+  for (const std::string& key : keys) {
+    request.set_key(key);
+    const absl::StatusOr<stelepb::HistoryResponse> page = client::History(caller, request);
+    if (!page.ok()) break;
+    if (!page->changes().empty()) found[key] = page->changes(0);
   }
   return found;
 }

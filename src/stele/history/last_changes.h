@@ -11,7 +11,8 @@
 namespace stele::history {
 
 // The newest change of each of `keys` in the revisions from `first` to `last`. The keys must be in
-// `range`. One is left out if the server cannot tell, as with etcd or behind a compaction.
+// `range`. One is left out if the server cannot tell, as with etcd or behind a compaction. It takes
+// at most one call for each key and one more, however long the history is.
 std::map<std::string, stelepb::Change> LastChanges(const client::Caller& caller,
                                                    const client::KeyRange& range,
                                                    std::set<std::string> keys, std::int64_t first,

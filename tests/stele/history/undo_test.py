@@ -1,9 +1,11 @@
 """stele undo, batches, messages, and apply with other formats. usage: --server STELED"""
 
 import json
+import re
 import shutil
 import signal
 import unittest
+import urllib.request
 
 from command_case import b64, main
 from safe_undo_test import UndoCase
@@ -42,6 +44,19 @@ class UndoTest(BulkCase):
         self.assertEqual(self.revision(), 4)
         self.stele("undo", 3, "--skip-conflicts", "-y")
         self.assertEqual(self.values("/c/"), {b"/c/a": b"1", b"/c/b": b"3", b"/c/d": b"3"})
+
+    def history_calls(self):
+        with urllib.request.urlopen(f"http://{self.cluster[0].address}/metrics", None, 60) as page:
+            return sum(map(float, re.findall(
+                r'^grpc_server_started_total{.*"History".*} (.*)', page.read().decode(), re.M)))
+
+    def test_a_conflict_is_named_without_reading_all_later_changes(self):
+        revision = self.put("/c/a", "1")
+        later = self.put("/c/a", "2")
+        self.fill("/c/busy/", 20_000)
+        self.assertIn(f"/c/a was changed again in revision {later}",
+                      self.stele("undo", revision, "--yes", code=1))
+        self.assertIn(self.history_calls(), range(1, 6))
 
     def test_it_guards_its_own_keys_and_no_others(self):
         for key, expected in (("/c/other", 0), ("/c/a", 1)):
