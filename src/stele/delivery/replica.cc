@@ -1,10 +1,13 @@
 #include "src/stele/delivery/replica.h"
 
+#include <algorithm>
+#include <iterator>
 #include <random>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "src/base/status_macros.h"
+#include "src/base/text/printable.h"
 #include "src/client/boot_time.h"
 #include "src/command/grants.h"
 #include "src/raft/check.h"
@@ -81,6 +84,13 @@ absl::StatusOr<Snapshot> Replica::Start() {
   if (!first.ok() || options_.rollout.empty()) return first;
   first_revision_ = first->revision;
   STELE_TRY(Take(*std::move(first)));
+  for (const auto& [id, replica] : view_.replicas) {
+    if (!replica.is_of_release_0_7) continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the replica ", text::Printable(id),
+        " runs release 0.7.0 or earlier, and cannot share a rollout with this one; stop all such "
+        "replicas first, or give the upgraded ones another name in --rollout"));
+  }
   Decide({});
   record_.Want(true);
   while (record_.facts().state == supervisor::ClaimState::kPending) {
@@ -125,12 +135,12 @@ absl::Status Replica::AddServices(const std::string& domain, const std::set<std:
 }
 
 absl::Status Replica::FindKeys(Configuration& good, const Configuration& latest) {
-  if (good.is_copy) good_ = good;
-  for (const Configuration* const known : {&latest, &std::as_const(running_)}) {
-    if (known->digest == good.digest) good_ = *known;
+  for (const Configuration* const known :
+       {&std::as_const(running_), &std::as_const(latest_), &latest}) {
+    if (known->IsKnownAs(good.digest)) good_ = *known;
   }
   absl::Status status;
-  if (good_.digest != good.digest) {
+  if (!good_.IsKnownAs(good.digest)) {
     const auto found = RecoverKeys(feed_->caller(), options_.prefix, good, newest_);
     status = found.status();
     if (found.ok()) good_ = *found;
@@ -138,6 +148,7 @@ absl::Status Replica::FindKeys(Configuration& good, const Configuration& latest)
   good.is_lost = !status.ok() || good_.is_lost;
   if (good.is_lost) return status;
   STELE_CHECK(good_.keys != nullptr);
+  if (good.is_copy) good.digest = good_.digest;
   good.keys = good_.keys;
   good.layers = good_.layers;
   good.last_put = good_.last_put;
@@ -145,16 +156,35 @@ absl::Status Replica::FindKeys(Configuration& good, const Configuration& latest)
   return status;
 }
 
+absl::Status Replica::FindAliases(const RolloutView& view, Configuration& latest) const {
+  const auto compare = [&latest](const Configuration& other) {
+    if (!latest.IsKnownAs(other.digest) && latest.HasValuesOf(other)) {
+      latest.aliases.push_back(other.digest);
+    }
+  };
+  for (const Configuration* const known : {&latest_, &running_, &good_}) compare(*known);
+  const Attempt* const rejection = view.state.RejectionOf(group_);
+  if (rejection == nullptr || latest.IsKnownAs(rejection->digest) ||
+      latest_.digest == rejection->digest) {
+    return absl::OkStatus();
+  }
+  const Configuration rejected = {.digest = rejection->digest, .read_at = rejection->revision};
+  STELE_TRY_ASSIGN(Configuration found,
+                   RecoverKeys(feed_->caller(), options_.prefix, rejected, newest_));
+  compare(found);
+  return absl::OkStatus();
+}
+
 absl::Status Replica::Take(Snapshot snapshot) {
   newest_ = std::move(snapshot);
   STELE_TRY_ASSIGN(RolloutView view, DecodeRollout(options_.rollout, newest_.rollout));
   view.cluster_id = newest_.cluster_id;
-  const Configuration latest = ConfigurationOf(newest_, view.GoodOf(group_));
-  if (!view.GoodOf(group_).digest.empty()) {
-    const absl::Status found = FindKeys(view.good.at(group_), latest);
-    // A replica that runs already tries again with the next snapshot.
-    if (running_.digest.empty()) STELE_TRY(found);
-  }
+  Configuration latest = ConfigurationOf(newest_, view.GoodOf(group_));
+  absl::Status found;
+  if (!view.GoodOf(group_).digest.empty()) found = FindKeys(view.good.at(group_), latest);
+  found.Update(FindAliases(view, latest));
+  // A replica that runs already tries again with the next snapshot.
+  if (running_.digest.empty()) STELE_TRY(found);
   const Configuration good = view.GoodOf(group_);
   const absl::Status unusable = options_.RefuseEmpty(newest_);
   const bool is_foreign = view.IsForeign(good) && good.digest != running_.digest;
@@ -163,8 +193,12 @@ absl::Status Replica::Take(Snapshot snapshot) {
     Log(absl::StrCat("keeping the last good configuration: ", unusable.message()));
   }
   unusable_digest_ = latest.digest;
-  if (const Configuration& next = unusable.ok() ? latest : good; next.digest != latest_.digest) {
+  if (const Configuration& next = unusable.ok() ? latest : good;
+      next.digest != latest_.digest || !next.HasValuesOf(latest_)) {
     latest_ = next;
+  } else {
+    std::ranges::copy_if(next.aliases, std::back_inserter(latest_.aliases),
+                         [this](const std::string& each) { return !latest_.IsKnownAs(each); });
   }
   view_ = std::move(view);
   next_write_at_ = absl::ZeroDuration();
@@ -180,7 +214,8 @@ bool Replica::Decide(const Condition& condition) {
   if (!unusable_.ok()) {
     record.skipped = {id_, group_, unusable_digest_, 0, std::string(unusable_.message())};
   }
-  record_.SetValue(EncodeReplica(record));
+  record_.SetValue(EncodeLiveReplica(record));
+  running_.digest = record.digest;
   if (orders.run) {
     // The way back from a failure must not wait for the store. The next step writes.
     running_ = *orders.run;

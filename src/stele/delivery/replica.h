@@ -41,6 +41,8 @@ class Replica {
   absl::Status Take(Snapshot snapshot);
   // Gives the record of the good configuration its keys, or marks it as lost.
   absl::Status FindKeys(Configuration& good, const Configuration& latest);
+  // Gives `latest` the digests of the configurations that have its values.
+  absl::Status FindAliases(const RolloutView& view, Configuration& latest) const;
   // Returns whether the configuration to run has changed.
   bool Decide(const Condition& condition);
   void JoinRoster();

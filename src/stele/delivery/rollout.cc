@@ -30,7 +30,27 @@ absl::Status FailureOf(const Attempt& attempt) {
       absl::StrCat(what, " failed on ", attempt.replica, ": ", attempt.reason));
 }
 
+void Rename(std::string& digest, const Configuration& latest) {
+  if (latest.IsKnownAs(digest)) digest = latest.digest;
+}
+
+// The revision for people stays, because the values are still those of that revision.
+void Rename(Configuration& configuration, const Configuration& latest) {
+  if (!std::ranges::contains(latest.aliases, configuration.digest)) return;
+  configuration.digest = latest.digest;
+  configuration.read_at = latest.read_at;
+}
+
 }  // namespace
+
+bool Configuration::IsKnownAs(const std::string& other) const {
+  return other == digest || std::ranges::contains(aliases, other);
+}
+
+bool Configuration::HasValuesOf(const Configuration& other) const {
+  return keys && other.keys && layers == other.layers &&
+         (keys == other.keys || *keys == *other.keys);
+}
 
 const Attempt* RolloutState::RejectionOf(const std::string& group) const {
   const auto found = std::ranges::find(rejections, group, &Attempt::group);
@@ -40,6 +60,21 @@ const Attempt* RolloutState::RejectionOf(const std::string& group) const {
 Configuration RolloutView::GoodOf(const std::string& group) const {
   const auto found = good.find(group);
   return found == good.end() || found->second.is_expired ? Configuration() : found->second;
+}
+
+RolloutView RolloutView::Renamed(const std::string& group, const Configuration& latest) const {
+  RolloutView view = *this;
+  const auto rename = [&](Attempt& attempt) {
+    if (attempt.group == group) Rename(attempt.digest, latest);
+  };
+  if (view.state.turn) rename(*view.state.turn);
+  std::ranges::for_each(view.state.rejections, rename);
+  if (view.good.contains(group)) Rename(view.good.at(group), latest);
+  for (auto& [id, replica] : view.replicas) {
+    if (replica.group == group) Rename(replica.digest, latest);
+    if (replica.skipped) rename(*replica.skipped);
+  }
+  return view;
 }
 
 text::Strings RolloutView::LostOf(const std::string& group) const {
@@ -53,15 +88,18 @@ text::Strings RolloutView::LostOf(const std::string& group) const {
 ReplicaDecisions::ReplicaDecisions(std::string id, std::string group)
     : id_(std::move(id)), group_(std::move(group)) {}
 
-ReplicaDecisions::Orders ReplicaDecisions::Step(const RolloutView& view,
+ReplicaDecisions::Orders ReplicaDecisions::Step(const RolloutView& stored,
                                                 const Configuration& latest,
                                                 const Condition& condition, absl::Duration now) {
+  const RolloutView view = stored.Renamed(group_, latest);
+  RenameOwn(latest);
   Orders orders;
   if (running_.digest.empty()) {
     Begin(view, latest, orders);
     return orders;
   }
   Configuration good = view.GoodOf(group_);
+  if (good.digest != stored.GoodOf(group_).digest && !view.IsForeign(good)) orders.good = good;
   if (good.saved_revision == unused_copy_) {
     good.is_expired = true;
     orders.good = std::exchange(good, {});
@@ -91,7 +129,7 @@ ReplicaDecisions::Orders ReplicaDecisions::Step(const RolloutView& view,
       latest.digest != good.digest && HaveOthersTaken(view, latest.digest)) {
     orders.good = running_;
   }
-  if (orders.good || state != view.state) orders.state = std::move(state);
+  if (orders.good || state != stored.state) orders.state = std::move(state);
   return orders;
 }
 
@@ -102,6 +140,18 @@ ReplicaRecord ReplicaDecisions::Record() const {
           .health = condition_.health,
           .reason = condition_.reason,
           .skipped = skipped_};
+}
+
+void ReplicaDecisions::RenameOwn(const Configuration& latest) {
+  // A store that was set up again can have other values at the same revisions.
+  if (running_.digest == latest.digest && running_.keys && !running_.HasValuesOf(latest)) {
+    running_.digest += "-replaced";
+  }
+  Rename(running_, latest);
+  Rename(retry_.digest, latest);
+  if (fallback_) Rename(*fallback_, latest);
+  if (unreported_) Rename(unreported_->digest, latest);
+  if (skipped_) Rename(skipped_->digest, latest);
 }
 
 // A good configuration that is not in use may be long out of date, and name a database that has

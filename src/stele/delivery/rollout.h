@@ -19,20 +19,27 @@ namespace stele::delivery {
 using supervisor::Condition;
 using supervisor::Health;
 
-// It is known by the digest of its keys, because an undo or a restore changes revisions.
+// It is known by a digest of the names and revisions of its keys. The values are not in it, because
+// a reader of the records could test guesses of them.
 struct Configuration {
   std::string digest = {};    // empty: there is none
   std::int64_t revision = 0;  // for people
   std::shared_ptr<const text::StringMap> keys = {};
-  Layers layers = {};         // not in the digest, which must be the same as in release 0.4.0
+  Layers layers = {};
   std::int64_t last_put = 0;  // as in Snapshot
   std::int64_t read_at = 0;   // a revision at which the store had these keys
+  // Other digests of the same values, such as the one before an undo. These are never stored.
+  text::Strings aliases = {};
   // The rest describes the record of a good configuration, which has no values.
   std::uint64_t cluster_id = 0;  // that saved it; 0 before release 0.6.0
   std::int64_t saved_revision = 0;
   bool is_expired = false;  // a replica has started while it was not in use
   bool is_lost = false;     // neither this replica nor the store's history has its keys
   bool is_copy = false;     // the record is from release 0.7.0 or earlier, and has the values
+
+  bool IsKnownAs(const std::string& other) const;
+  // False unless both have their keys.
+  bool HasValuesOf(const Configuration& other) const;
 };
 
 // A replica's attempt at a configuration. A group is the replicas that have the same prefixes.
@@ -65,6 +72,7 @@ struct ReplicaRecord {
   std::optional<Attempt> skipped = {};  // a failure that says nothing about the configuration
   std::string origin = {};              // on the roster: see presence.h
   std::int64_t joined_revision = 0;     // of its key on the roster
+  bool is_of_release_0_7 = false;       // or of an earlier one; not known on the roster
 };
 
 // The records of a rollout at one revision.
@@ -82,6 +90,8 @@ struct RolloutView {
   bool IsForeign(const Configuration& copy) const {
     return copy.cluster_id != 0 && copy.cluster_id != cluster_id;
   }
+  // With the digest of `latest` wherever the group has one of its aliases.
+  RolloutView Renamed(const std::string& group, const Configuration& latest) const;
   // The IDs on the roster whose leases have expired. Their programs may still run.
   text::Strings LostOf(const std::string& group) const;
 };
@@ -99,13 +109,14 @@ class ReplicaDecisions {
   ReplicaDecisions(std::string id, std::string group);
 
   // `latest` is from the view's revision. `condition` is that of the last order to run.
-  Orders Step(const RolloutView& view, const Configuration& latest, const Condition& condition,
+  Orders Step(const RolloutView& stored, const Configuration& latest, const Condition& condition,
               absl::Duration now);
 
   // Without the prefixes.
   ReplicaRecord Record() const;
 
  private:
+  void RenameOwn(const Configuration& latest);
   void Begin(const RolloutView& view, const Configuration& latest, Orders& orders);
   void Run(const Configuration& configuration, Orders& orders);
   void JudgeTrial(const Configuration& good, absl::Duration now, Orders& orders);

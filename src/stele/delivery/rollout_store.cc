@@ -79,10 +79,21 @@ std::string DigestOf(const text::Strings& words) {
   return absl::BytesToHexString(Sha256Of(bytes).substr(0, 16));
 }
 
-Configuration WithDigest(text::StringMap keys, const Layers& layers, std::int64_t revision) {
+// The digest by which the records of release 0.7.0 know these keys. It must not be stored.
+std::string DigestOfValues(const text::StringMap& keys) {
   text::Strings words;
   for (const auto& [name, value] : keys) words.insert(words.end(), {name, value});
-  return {DigestOf(words), revision, std::make_shared<text::StringMap>(std::move(keys)), layers};
+  return DigestOf(words);
+}
+
+std::string DigestOfRevisions(const Snapshot& snapshot) {
+  text::Strings words = {"revisions"};
+  for (const auto& [name, value] : snapshot.keys) {
+    const auto layer = snapshot.layers.find(name);
+    words.insert(words.end(), {name, absl::StrCat(snapshot.revisions.at(name)),
+                               absl::StrCat(layer == snapshot.layers.end() ? 0 : layer->second)});
+  }
+  return DigestOf(words);
 }
 
 bool DecodeCopy(const stele::Entry& entry, Configuration& configuration) {
@@ -94,7 +105,8 @@ bool DecodeCopy(const stele::Entry& entry, Configuration& configuration) {
     keys[kv.key()] = kv.value();
     if (kv.version() > 0) layers[kv.key()] = kv.version();
   }
-  configuration = WithDigest(std::move(keys), layers, copy.header().revision());
+  configuration = {DigestOfValues(keys), copy.header().revision(),
+                   std::make_shared<text::StringMap>(std::move(keys)), layers};
   configuration.cluster_id = copy.header().cluster_id();
   configuration.saved_revision = entry.mod_revision;
   configuration.is_expired = copy.more();
@@ -156,12 +168,15 @@ std::string RosterKey(const std::string& name, const std::string& id) {
 std::string GroupOf(const text::Strings& prefixes) { return DigestOf(prefixes); }
 
 Configuration ConfigurationOf(const Snapshot& snapshot, const Configuration& good) {
-  Configuration latest =
-      WithDigest(snapshot.keys, snapshot.layers,
-                 snapshot.last_put > good.revision ? snapshot.last_put : snapshot.revision);
-  latest.last_put = snapshot.last_put;
-  latest.read_at = snapshot.revision;
-  if (latest.digest == good.digest) latest.revision = good.revision;
+  Configuration latest = {
+      .digest = DigestOfRevisions(snapshot),
+      .revision = snapshot.last_put > good.revision ? snapshot.last_put : snapshot.revision,
+      .keys = std::make_shared<text::StringMap>(snapshot.keys),
+      .layers = snapshot.layers,
+      .last_put = snapshot.last_put,
+      .read_at = snapshot.revision,
+      .aliases = {DigestOfValues(snapshot.keys)}};
+  if (latest.IsKnownAs(good.digest)) latest.revision = good.revision;
   return latest;
 }
 
@@ -175,8 +190,9 @@ absl::StatusOr<Configuration> RecoverKeys(const client::Caller& caller,
     if (client::IsOutage(past.status())) return past.status();
     if (!past.ok()) return false;
     const Configuration found = ConfigurationOf(*past, good);
-    if (found.digest == good.digest) good = found;
-    return found.digest == good.digest;
+    if (!found.IsKnownAs(good.digest)) return false;
+    good = found;
+    return true;
   };
   // The keys may have stayed the same long after they were saved, and so outlived a compaction.
   for (const std::int64_t revision : {latest.last_put - 1, good.read_at}) {
@@ -184,12 +200,19 @@ absl::StatusOr<Configuration> RecoverKeys(const client::Caller& caller,
     if (is_found) return good;
   }
   STELE_TRY_ASSIGN(const bool is_found, is_at(CompactionAfter(caller, prefixes[0], good.read_at)));
-  good.is_lost = !is_found;
+  if (!is_found && good.is_copy) {
+    good.aliases = {std::exchange(good.digest, absl::StrCat("copy-", good.revision))};
+  }
+  good.is_lost = good.keys == nullptr;
   return good;
 }
 
 std::string EncodeReplica(const ReplicaRecord& record) {
   return text::JsonText(text::ToJson(record));
+}
+
+std::string EncodeLiveReplica(const ReplicaRecord& record) {
+  return absl::StrCat("[", EncodeReplica(record), "]");
 }
 
 absl::StatusOr<RolloutView> DecodeRollout(const std::string& name, const stele::Changes& records) {
@@ -203,7 +226,11 @@ absl::StatusOr<RolloutView> DecodeRollout(const std::string& name, const stele::
       view.state_revision = entry.mod_revision;
       is_valid = DecodeJson(*entry.value, view.state);
     } else if (absl::ConsumePrefix(&rest, kReplicasFolder)) {
-      is_valid = DecodeJson(*entry.value, view.replicas[std::string(rest)]);
+      ReplicaRecord& replica = view.replicas[std::string(rest)];
+      absl::string_view object = *entry.value;
+      replica.is_of_release_0_7 =
+          !absl::ConsumePrefix(&object, "[") || !absl::ConsumeSuffix(&object, "]");
+      is_valid = DecodeJson(std::string(object), replica);
     } else if (absl::ConsumePrefix(&rest, kRosterFolder)) {
       is_valid = DecodeJson(*entry.value, view.roster[std::string(rest)]);
       view.roster[std::string(rest)].joined_revision = entry.mod_revision;

@@ -1,5 +1,5 @@
 // The keys of a rollout, under /stele/rollouts/NAME/: `state`, `replicas/ID`, `roster/ID` and
-// `good/GROUP`. None has a value of the configuration, because other grants apply here.
+// `good/GROUP`. None has anything that is made from a value, because other grants apply here.
 #pragma once
 
 #include <string>
@@ -19,12 +19,15 @@ std::string GroupOf(const text::Strings& prefixes);
 // The keys of the snapshot. `good` helps to name the revision of a change that only deleted keys.
 Configuration ConfigurationOf(const Snapshot& snapshot, const Configuration& good);
 // `good` with its keys from the store's history, or marked as lost. `latest` is the present
-// snapshot. Fails only while the store is away.
+// snapshot. A copy gets a digest that may be stored. Fails only while the store is away.
 absl::StatusOr<Configuration> RecoverKeys(const client::Caller& caller,
                                           const text::Strings& prefixes, Configuration good,
                                           const Snapshot& latest);
 
 std::string EncodeReplica(const ReplicaRecord& record);
+// The same in an array, which stops a replica of release 0.7.0. That would not know the digests,
+// and would deliver a configuration that was refused.
+std::string EncodeLiveReplica(const ReplicaRecord& record);
 // Ignores the entries of other rollouts. A record that cannot be read is an error.
 absl::StatusOr<RolloutView> DecodeRollout(const std::string& name, const stele::Changes& records);
 

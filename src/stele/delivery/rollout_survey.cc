@@ -88,7 +88,7 @@ absl::StatusOr<std::vector<GroupReport>> SurveyRollouts(const client::Caller& ca
     for (const auto& [id, replica] : known) {
       if (Overlaps(replica.prefixes, prefix)) groups[replica.group][id] = replica;
     }
-    for (const auto& [group, replicas] : groups) {
+    for (auto& [group, replicas] : groups) {
       const text::Strings& prefixes = replicas.begin()->second.prefixes;
       const auto keys = ReadKeys(caller, prefixes, records->revision);
       if (!keys.ok()) {
@@ -97,8 +97,13 @@ absl::StatusOr<std::vector<GroupReport>> SurveyRollouts(const client::Caller& ca
       }
       const Configuration good = view.GoodOf(group);
       const Configuration latest = ConfigurationOf(*keys, good);
-      reports.push_back({name, group, replicas, latest, good, ResultOf(view, group, latest.digest),
-                         view.LostOf(group)});
+      // Replicas of release 0.7.0 know the keys by an alias.
+      const RolloutView renamed = view.Renamed(group, latest);
+      for (auto& [id, replica] : replicas) {
+        if (renamed.replicas.contains(id)) replica = renamed.replicas.at(id);
+      }
+      reports.push_back({name, group, replicas, latest, good,
+                         ResultOf(renamed, group, latest.digest), view.LostOf(group)});
     }
   }
   return reports;

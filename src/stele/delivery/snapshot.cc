@@ -73,7 +73,10 @@ absl::StatusOr<Snapshot> ReadKeys(const client::Caller& caller, const text::Stri
       if (!is_place) queue.reset();
       (queue ? snapshot.queue_keys : layer)[entry.key.substr(prefix.size())] =
           entry.value.value_or("");
-      if (!queue) snapshot.last_put = std::max(snapshot.last_put, entry.mod_revision);
+      if (!queue) {
+        snapshot.last_put = std::max(snapshot.last_put, entry.mod_revision);
+        snapshot.revisions[entry.key.substr(prefix.size())] = entry.mod_revision;
+      }
       // The prefix itself may be an election, whose candidates a template lists.
       is_empty &= queue && (*queue + "/" != prefix || entry.value == "");
     }

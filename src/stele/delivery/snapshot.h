@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -28,8 +29,9 @@ struct Snapshot {
   Layers layers = {};               // of `keys`
   std::int64_t last_put = 0;        // the highest revision of `keys`
   text::Strings empty_prefixes = {};
-  stele::Changes rollout = {};   // its records
-  std::uint64_t cluster_id = 0;  // that has these records
+  std::map<std::string, std::int64_t> revisions = {};  // of `keys`, and perhaps of hidden ones
+  stele::Changes rollout = {};                         // its records
+  std::uint64_t cluster_id = 0;                        // that has these records
 };
 
 // Revision 0 is the newest. These two fail for more than 64 MiB under a prefix.

@@ -150,7 +150,7 @@ class Replicas {
   bool is_repaired_ = false;
 };
 
-// Replicas of different releases share these records, and must agree on the digests.
+// The records of an earlier release must still be read, with the digests that it gave them.
 TEST(RolloutStoreTest, TheRecordsOfRelease040) {
   const std::string replica =
       R"({"digest":"d","group":"g","health":"healthy","prefixes":["/c/"],"revision":7})";

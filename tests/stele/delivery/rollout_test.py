@@ -1,6 +1,9 @@
 """exec and render with --rollout, and apply --wait. usage: --server STELED"""
 
+import base64
+import hashlib
 import json
+import pathlib
 import signal
 
 from delivery_case import PATIENCE_S, DeliveryCase, main
@@ -11,6 +14,19 @@ FAST = ["--prefix=/c/", "--rollout=shop", "--wait=10ms", "--min-healthy=100ms",
 SERVER = """echo "$0 $POOL" >>starts
 case $POOL in crash) exit 3;; hang) ;; *) touch "$0.$POOL";; esac
 exec sleep 600"""
+# All keys of a store in which release 0.7.0 ran `pool: 1` and refused `pool: crash`, in the order
+# of their revisions, as `stele get -w json` printed them.
+GOLDEN = pathlib.Path(__file__).parent / "golden/rollout-0.7.0.json"
+
+
+def digest_of_release_0_7_0(pool):
+    return hashlib.sha256(f"4:pool{len(pool)}:{pool}".encode()).hexdigest()[:32]
+
+
+def header_with_cluster_id(number):
+    """Behind a copy, it replaces the ID of the cluster that saved it, as protobuf merges fields."""
+    varint = bytes(number >> shift & 127 | (128 if shift < 63 else 0) for shift in range(0, 64, 7))
+    return b"\x0a\x0b\x08" + varint
 
 
 class RolloutTest(DeliveryCase):
@@ -188,20 +204,66 @@ class RolloutTest(DeliveryCase):
         self.stele("rollout", "status", "--wait", code=1)
         self.assertIn("3 of 3", self.apply(2))
 
-    def test_the_copy_of_release_0_7_0_is_used_and_then_deleted(self):
-        self.put_all(pool="1")
-        replica = self.replica("a")
-        self.wait_for_replicas(1)
-        self.apply("crash", code=1)
-        self.stop_last(replica)
-        (key,) = self.values("/stele/rollouts/shop/good/")
-        self.stele("del", key.decode())
-        self.put(key.replace(b"/good/", b"/secrets/"),
-                 b"\x0a\x02\x18\x02\x12\x09\x0a\x04pool\x2a\x011")
+    def load_golden(self):
+        """Returns the key of the replica that was running."""
+        golden = json.loads(GOLDEN.read_text())
+        own = int(self.call("maintenance/status")["header"]["cluster_id"])
+        for kv in golden["kvs"]:
+            key, value = base64.b64decode(kv["key"]), base64.b64decode(kv["value"])
+            if b"/secrets/" in key:
+                value += header_with_cluster_id(own)
+            self.put(key, value)
         self.stele("compaction", self.revision())
+        (replica,) = self.values("/stele/rollouts/shop/replicas/")
+        return replica.decode()
+
+    def assert_no_digest_of(self, *pools):
+        for pool in pools:
+            self.assertNotIn(digest_of_release_0_7_0(pool), str(self.values("/stele/")))
+
+    def test_the_copy_of_release_0_7_0_is_used_and_then_deleted(self):
+        self.stele("del", self.load_golden())
         self.replica("a")
         self.eventually(lambda: not self.values("/stele/rollouts/shop/secrets/"))
-        self.assertEqual(self.starts(), ["1", "crash", "1", "1"])
+        self.assertIn("exit status 3", self.stele("rollout", "status", "--wait", code=1))
+        self.assert_no_digest_of("1", "crash")
+        self.stele("rollout", "forget", "shop")
+        self.apply(1)
+        self.assertEqual(self.starts(), ["1"])
+
+    def test_a_replica_of_release_0_7_0_is_shown_and_not_joined(self):
+        self.load_golden()
+        self.assertIn(digest_of_release_0_7_0("crash"), str(self.values("/stele/")))
+        self.assertIn("exit status 3", self.stele("rollout", "status", "--wait", code=1))
+        self.assertIn("another name in --rollout", self.stele("exec", *FAST, "true", code=1))
+
+    def test_no_record_lets_a_reader_test_a_guess_of_a_value(self):
+        records = []
+        for pool in "1", "2":
+            self.put_all(pool=pool)
+            replica = self.replica("a")
+            self.wait_for_replicas(1)
+            self.assert_no_digest_of(pool)
+            (good,) = self.values("/stele/rollouts/shop/good/").values()
+            records.append(json.loads(good)["digest"])
+            self.stop_last(replica)
+            self.cluster = self.bootstrap(1, self.flags, self.binary)
+            self.environment["STELE_ENDPOINTS"] = self.cluster[0].address
+        self.assertEqual(records[0], records[1])
+
+    def test_values_that_are_written_again_keep_their_verdict(self):
+        self.put_all(pool="1")
+        for name in "ab":
+            self.replica(name)
+        self.wait_for_replicas(2)
+        for pool, code in ("1", 0), ("crash", 1), ("crash", 1), ("1", 0):
+            self.put_all(pool=pool)
+            self.stele("rollout", "status", "--wait", code=code)
+        self.stele("compaction", self.revision())
+        self.apply("crash", code=1)
+        self.replica("c")
+        self.wait_for_replicas(3)
+        self.assertEqual(self.starts(), ["1", "1", "crash", "1", "crash", "1", "1"])
 
     def test_a_correction_revives_a_replica_that_never_worked(self):
         self.put_all(pool="crash")
