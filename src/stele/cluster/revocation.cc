@@ -53,12 +53,10 @@ absl::StatusOr<bool> RevokeIfDeleted(const client::Caller& caller, const pki::Re
   const absl::Status status = RevokeUser(caller, registry, user);
   if (status.ok()) return true;
   if (!absl::IsFailedPrecondition(status)) return status;
-  cli::Warn(absl::StrCat(
-      "any earlier certificate of ", user,
-      " works whenever a user of that name exists, because the upgrade is not finalized. To shut "
-      "it out, run `stele cluster finalize`, then `stele cert revoke --all-of ",
-      pki::ShellWord(user), "`"));
-  return false;
+  return absl::FailedPreconditionError(absl::StrCat(
+      "nothing was changed: a deleted user named ", pki::ShellWord(user),
+      " may have certificates, which cannot be revoked until the upgrade is finalized. Run `stele "
+      "cluster finalize`, and then this command again"));
 }
 
 }  // namespace stele::cluster

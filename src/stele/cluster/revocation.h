@@ -18,7 +18,7 @@ absl::Status RevokeUser(const client::Caller& caller, const pki::Registry& regis
                         const std::string& user);
 
 // RevokeUser if the user does not exist, because a deletion revokes nothing until the upgrade from
-// 0.7.0 is finalized. Only warns if the cluster cannot revoke. Returns whether it has revoked.
+// 0.7.0 is finalized. Returns whether it has revoked. FailedPrecondition if the cluster cannot.
 absl::StatusOr<bool> RevokeIfDeleted(const client::Caller& caller, const pki::Registry& registry,
                                      const std::string& user);
 

@@ -44,12 +44,14 @@ class CertificateUpgradeTest(SecureClientsTest):
         self.assertIn("Renewed", self.stele("cert", "renew", alice))
         self.finish_rotation()
         self.old_stele("put", "k", "v", files=alice)
-        lost = self.issue("bob", "lost")
+        self.old_stele("cert", "issue", "bob", "--role=root", "--out=lost")
+        lost = self.root / "lost"
         copy = shutil.copytree(alice, self.root / "copy")
 
         self.restart_as(self.server)
         self.stele("user", "delete", "bob")
-        self.assertIn("cluster finalize", self.stele("cert", "forget", "bob"))
+        for verb in "forget", "issue":
+            self.assertIn("cluster finalize", self.stele("cert", verb, "bob", code=1))
         self.stele("cluster", "finalize")
         self.make_certificates_due()
         self.expect_in(self.issue("bob", "bob"))
