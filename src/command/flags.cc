@@ -198,6 +198,14 @@ absl::StatusOr<std::vector<std::string>> FlagSet::Parse(const std::vector<std::s
   std::vector<std::string> arguments;
   for (size_t at = 0; at < words.size(); ++at) {
     const std::string& word = words[at];
+    if (before_program_ && arguments.size() > before_program_->size() &&
+        (IsLong(word) || IsShort(word) || word == "--")) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          "a word with a dash follows the program, and may be meant for it; write -- before the "
+          "program: [FLAGS] ",
+          absl::StrJoin(*before_program_, " "), before_program_->empty() ? "" : " ",
+          "-- PROGRAM [ARGUMENTS]"));
+    }
     if (word == "--") {
       arguments_before_dash_ = arguments.size();
       arguments.insert(arguments.end(), words.begin() + static_cast<std::ptrdiff_t>(at) + 1,

@@ -10,6 +10,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -53,6 +54,11 @@ class FlagSet {
   // and need not exist.
   void LetLastValueWin(absl::string_view names);
   void Remove(const std::string& name);
+  // For a command that runs a program, which begins after the arguments with these names. Unless a
+  // `--` precedes the program, Parse refuses a flag or `--` in it, which could be meant for either.
+  void TakeProgramAfter(std::optional<std::vector<std::string>> names) {
+    before_program_ = std::move(names);
+  }
   // Gives the flag added last a one-letter form.
   void Shorthand(char letter) { flags_.back().shorthand = letter; }
 
@@ -83,6 +89,7 @@ class FlagSet {
   bool TakesNextWord(const std::string& word) const;
 
   std::vector<Flag> flags_;
+  std::optional<std::vector<std::string>> before_program_;
   std::optional<size_t> arguments_before_dash_;
 };
 

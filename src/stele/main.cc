@@ -64,10 +64,11 @@ void AddLockTimeout(FlagSet& flags) {
 
 // All the flags that a command takes, with their targets. `command` is null for a group.
 struct CommandFlags {
-  explicit CommandFlags(const Command* command) {
+  CommandFlags(const Command* command, const std::string& argv0) {
     if (command != nullptr) runner = command->prepare(all);
     const bool is_of_etcd = command != nullptr && !command->is_extension;
     if (is_of_etcd) all.LetLastValueWin(kFlagsOfEtcdctl);
+    if (is_of_etcd && HasEtcdName(argv0)) all.TakeProgramAfter(std::nullopt);
     own = all;
     global.Register(all);
     if (is_of_etcd && (command->is_local || command->path == "defrag")) AddLockTimeout(all);
@@ -106,7 +107,7 @@ class Program {
     if (!found.unknown.empty()) {
       return UnknownCommand(found.group, found.unknown, global, kExitError);
     }
-    CommandFlags flags(command);
+    CommandFlags flags(command, argv0_);
     auto arguments = flags.all.Parse(words_);
     if (!arguments.ok()) {
       return UsageError(FlagProblem(arguments.status()) + SuggestFlag(words_, flags.all),
@@ -159,10 +160,11 @@ class Program {
   Lookup TakeCommandAmongFlags(const FlagSet& global) {
     const std::vector<std::string> all = words_;
     Lookup first = TakeCommand(commands_, global, &words_);
-    if (first.command != nullptr && CommandFlags(first.command).all.Parse(words_).ok())
+    if (first.command != nullptr && CommandFlags(first.command, argv0_).all.Parse(words_).ok()) {
       return first;
+    }
     for (const Command& command : commands_) {
-      const CommandFlags flags(&command);
+      const CommandFlags flags(&command, argv0_);
       if (flags.all.ArgumentPositions(all) == global.ArgumentPositions(all)) continue;
       std::vector<std::string> rest = all;
       Lookup found = TakeCommand(commands_, flags.all, &rest);

@@ -336,7 +336,8 @@ std::vector<cli::Command> RenderCommands() {
        "  {{lua json(keys.db).port}}  {{#lua keys.tier == 'prod'}}...{{/lua}}     expressions\n\n"
        "The files stay as they are while the store is down, a key is missing or --check fails.\n"
        "SIGHUP reads the templates again. If one of them is broken, the former ones stay in use.\n",
-       supervisor::WithholdingCredentials(supervisor::PrepareWithWakeups<RenderCommand>)}};
+       supervisor::WithholdingCredentials(supervisor::PrepareWithWakeups<RenderCommand>,
+                                          std::nullopt)}};
 }
 
 }  // namespace stele::delivery

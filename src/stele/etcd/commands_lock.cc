@@ -185,6 +185,11 @@ Arguments TakeProgram(const Session& session, const HolderFlags& flags, Argument
 absl::Status RunElect(HolderFlags flags, Session& session, Arguments arguments) {
   const bool listen = flags.listens;
   flags.options.command = TakeProgram(session, flags, arguments);
+  if (arguments.size() > 2 && flags.options.command.empty() && !IsEtcdctl(session)) {
+    return Failure(kExitBadArguments,
+                   "elect takes a name and a proposal; write -- before a program: NAME [PROPOSAL] "
+                   "-- PROGRAM [ARGUMENTS]");
+  }
   if (arguments.empty() || arguments.size() > 2) {
     return Failure(kExitBadArguments,
                    "elect takes one election name argument and an optional proposal argument");
@@ -251,13 +256,13 @@ std::vector<Command> LockCommands() {
        "\n"
        "A program's exit code is passed on. If the lease cannot be renewed, the program and all\n"
        "its children get SIGTERM and then SIGKILL before the lock can pass on.\n",
-       supervisor::WithholdingCredentials(PrepareLock)},
+       supervisor::WithholdingCredentials(PrepareLock, Arguments{"NAME"})},
       {"elect", "<name> [proposal] [-- program...]", "Campaigns in an election, or observes it",
        "  stele elect scheduler host-1       waits to be elected, prints its key, leads until "
        "Ctrl-C\n"
        "  stele elect scheduler -l           prints every leader\n"
        "  stele elect scheduler --again -- ./scheduler     runs it only while leading\n",
-       supervisor::WithholdingCredentials(PrepareElect)},
+       supervisor::WithholdingCredentials(PrepareElect, Arguments{"NAME", "[PROPOSAL]"})},
   };
 }
 

@@ -2,7 +2,9 @@
 #include <memory>
 #include <optional>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "src/base/host_name.h"
 #include "src/base/status_macros.h"
 #include "src/stele/service/command_parts.h"
 #include "src/stele/service/commands.h"
@@ -53,6 +55,8 @@ class RegisterCommand {
     flags.AddRepeated("meta", &meta_, "NAME=VALUE, for templates and Prometheus; may be repeated");
     flags.Add("weight", &weight_,
               "The instance's share of requests, for SRV records and templates");
+    flags.Add("allow-name", &allows_name_,
+              "Take a host name as HOST, although clients that ask only Stele's DNS miss it");
     options_.Register(flags);
   }
 
@@ -69,14 +73,22 @@ class RegisterCommand {
     STELE_TRY_ASSIGN(const auto client, session.client());
     const std::string prefix = ServiceKey(domain_.value(), instance.service, "");
     const auto failure = [&](const absl::Status& status) {
-      return cli::CallFailure(session,
-                              cli::WithGrantAdvice(status, {cli::KeyGrant::ReadWrite(prefix)}));
+      return cli::CallFailure(
+          session, cli::WithMissingGrants(
+                       status, {client, {absl::Seconds(1)}},
+                       {cli::KeyGrant::ReadWrite(prefix), cli::KeyGrant::Read(kHostDrainsPrefix)}));
     };
+    // An instance that cannot see its host's drain would take requests on a drained host.
+    std::vector<cli::KeyGrant> needed = {
+        {cli::KeyGrant::Access::kRead,
+         client::KeyRange::One(kHostDrainsPrefix + absl::AsciiStrToLower(OwnHostName()))}};
     // With a check, the first write comes only after the command has started.
     const bool has_check = !options.program_checks.empty();
-    const cli::KeyGrant write = {cli::KeyGrant::Access::kWrite,
-                                 client::KeyRange::One(prefix + instance.name)};
-    if (has_check && !cli::MissingGrants({client, {absl::Seconds(1)}}, {write}).empty()) {
+    if (has_check) {
+      needed.push_back(
+          {cli::KeyGrant::Access::kWrite, client::KeyRange::One(prefix + instance.name)});
+    }
+    if (!cli::MissingGrants({client, {absl::Seconds(1)}}, needed).empty()) {
       return failure(cli::DeniedError());
     }
     const supervisor::Wakeups wakeups;
@@ -119,6 +131,12 @@ class RegisterCommand {
     absl::StatusOr<client::ServiceInstance> instance =
         InstanceAt(domain_.value(), arguments[0], arguments[1]);
     if (!instance.ok()) return instance;
+    if (!allows_name_ && !IsIpAddress(instance->host)) {
+      return BadUsage(
+          Quoted(instance->host) +
+          " is a host name, which HAProxy cannot look up in `stele service serve`; give "
+          "an IP address, or add --allow-name if all clients resolve names themselves");
+    }
     const absl::StatusOr<Strings> tags = ParseTags(tags_);
     if (!tags.ok()) {
       return BadUsage(absl::StrCat(tags.status().message(), "; --meta takes any text"));
@@ -137,6 +155,7 @@ class RegisterCommand {
 
   DomainFlag domain_;
   std::string ttl_ = "10s";
+  bool allows_name_ = false;
   Strings tags_;
   Strings meta_;
   int64_t weight_ = kDefaultServiceWeight;
@@ -161,7 +180,7 @@ std::vector<cli::Command> RegisterCommands() {
        "\n"
        "The command keeps running while the store is away. On SIGTERM the record is removed\n"
        "before the command gets the signal. The command's exit code is passed on.\n",
-       supervisor::WithholdingCredentials(PrepareRegister)},
+       supervisor::WithholdingCredentials(PrepareRegister, Strings{"NAME", "HOST:PORT"})},
   };
 }
 

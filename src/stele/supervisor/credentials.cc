@@ -25,8 +25,11 @@ void RemoveCredentials() {
 
 }  // namespace
 
-Preparation WithholdingCredentials(Preparation prepare) {
-  return [prepare = std::move(prepare)](cli::FlagSet& flags) -> cli::Runner {
+Preparation WithholdingCredentials(Preparation prepare,
+                                   std::optional<cli::Arguments> before_program) {
+  return [prepare = std::move(prepare),
+          before_program = std::move(before_program)](cli::FlagSet& flags) -> cli::Runner {
+    flags.TakeProgramAfter(before_program);
     cli::Runner run = prepare(flags);
     const auto passes = std::make_shared<bool>(false);
     flags.Add("pass-credentials", passes.get(),

@@ -225,6 +225,7 @@ class TeamsTest(ServicesCase):
             for root in "", "/stele/health":
                 self.stele("role", "grant-permission", team, "--prefix", "readwrite",
                            f"{root}{RECORDS}{service}/")
+            self.stele("role", "grant-permission", team, "--prefix", "read", "/stele/health/hosts/")
         self.stele("auth", "enable")
         shop, billing = "--user=shop:secret", "--user=billing:secret"
         self.register("web", "192.0.2.1:80", shop)

@@ -59,10 +59,18 @@ class LeastPrivilegeTest(DeliveryCase):
         self.follow(USER, "service", "watch", "web")
         self.wait_for("+ 127.0.0.1:81")
         register = ["service", "register", "web", "127.0.0.1:82", "--check=true"]
-        self.grant_for([*register, "--", "touch", self.root / "ran"], f"readwrite --prefix {WEB}")
+        self.grant_for([*register, "--", "touch", self.root / "ran"], f"readwrite --prefix {WEB}",
+                       "read --prefix /stele/health/hosts/")
         self.assertFalse((self.root / "ran").exists())
         self.follow(USER, *register)
         self.wait_for("+ 127.0.0.1:82")
+
+    def test_an_instance_must_be_able_to_see_the_drain_of_its_host(self):
+        self.stele(ROOT, "role", "grant-permission", "app", "readwrite", "--prefix", WEB)
+        self.grant_for(["service", "register", "web", "127.0.0.1:82", "--", "touch",
+                        self.root / "ran"], "read --prefix /stele/health/hosts/")
+        self.assertFalse((self.root / "ran").exists())
+        self.assertNotIn(":82", self.stele(USER, "history", "--prefix", WEB, "--show-secrets"))
 
     def test_a_deployer_reads_only_its_rollout_and_is_refused_before_it_writes(self):
         self.follow(ROOT, "exec", "--prefix=/c/", "--rollout=r", "--min-healthy=0s", "sleep", 100)

@@ -42,6 +42,29 @@ class WordsTest(unittest.TestCase):
                 self.assertIn(f'Did you mean "{meant}"', done.stderr)
         self.assertNotIn("Did you mean", run("xyzzy").stderr)
 
+    def test_an_unknown_flag_stays_out_of_a_log(self):
+        for line in "put k -hunter2", "user add --hunter2", "lock --hunter2":
+            with self.subTest(line):
+                self.assertIn("write -- before an argument", run(line).stderr)
+                self.assertNotIn("unter2", run(line).stderr)
+
+    def test_a_wrapper_never_takes_the_flags_of_its_program(self):
+        for wrapper, place in {
+                "lock x": "NAME", "elect x me": "NAME [PROPOSAL]", "exec --prefix /c/": "[FLAGS]",
+                "service register web 127.0.0.1:1": "NAME HOST:PORT",
+                **({"reboot-lock run": "[FLAGS]"} if HAS_FLEET else {})}.items():
+            for program in "df -h", "job --debug", "job --unknown", "git checkout -- file":
+                with self.subTest(wrapper=wrapper, program=program):
+                    done = run(f"--endpoints=unix://absent:0 {wrapper} {program} --help")
+                    self.assertEqual(done.returncode, 1)
+                    self.assertIn(f"{place} -- PROGRAM", done.stderr)
+        self.assertIn("[PROPOSAL] -- PROGRAM", run("elect x job now").stderr)
+
+    def test_etcdctl_takes_flags_behind_the_program_of_a_lock(self):
+        done = subprocess.run(["etcdctl", "lock", "x", "df", "-h"], executable=STELE, text=True,
+                              capture_output=True, env=clean_environment(), timeout=60, check=True)
+        self.assertIn("--ttl", done.stdout)
+
     def test_only_the_commands_of_etcdctl_can_be_abbreviated(self):
         self.assertEqual(run("mem l --help").stdout.split(" - ")[0], "member list")
         for line in "member i", "cert re":

@@ -63,5 +63,13 @@ class HaproxyTest(ServiceCase):
         eventually(lambda: not self.in_rotation(), "HAProxy keeps the last instances", 20)
 
 
+class HostNameTest(ServiceCase):
+    def test_a_name_that_haproxy_would_miss_is_registered_only_on_request(self) -> None:
+        self.assertIn("add --allow-name",
+                      self.stele("service", "register", "web", "localhost:1", "true", code=128))
+        self.assertEqual(self.values("/skydns/"), {})
+        self.register("localhost:1", "--allow-name")
+
+
 if __name__ == "__main__":
     main()

@@ -81,6 +81,7 @@ class TeamsTest(SecureTest):
     def test_a_role_of_an_earlier_release_registers_and_is_told_what_drains_need(self):
         self.stele("role", "add", "old")
         self.stele("cert", "issue", "old", "--role=old")
+        self.stele("role", "grant-permission", "old", "read", "--prefix", "/stele/health/hosts/")
         for access in "write", "readwrite":
             self.stele("role", "grant-permission", "old", access, "--prefix",
                        "/skydns/internal/fleet/web/")
