@@ -128,7 +128,7 @@ class Program {
       return absl::OkStatus();
     }
     // etcdctl ignores such a word. It is not repeated, because it may be a secret.
-    if (has_stray_word && !HasEtcdName(argv0_)) {
+    if (has_stray_word && (command->is_extension || !HasEtcdName(argv0_))) {
       return UsageError(command->path + " takes no arguments", command->path, kExitBadArguments);
     }
     return RunCommand(*command, global, flags, *arguments);

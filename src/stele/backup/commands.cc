@@ -18,10 +18,6 @@
 namespace stele::backup {
 namespace {
 
-absl::Status NoArguments() {
-  return cli::Failure(cli::kExitBadArguments, "this command takes no arguments");
-}
-
 absl::Status BackupIsOff() {
   return cli::Failure(cli::kExitError, "backup is off; see `stele backup enable --help`");
 }
@@ -40,8 +36,7 @@ struct DisableCommand {
   }
 
   absl::Status Run(cli::Session& session, const client::Caller& caller,
-                   const cli::Arguments& arguments) const {
-    if (!arguments.empty()) return NoArguments();
+                   const cli::Arguments& /*arguments*/) const {
     STELE_TRY_ASSIGN(StoredConfig stored, ReadStoredConfig(caller));
     if (!stored.config) {
       PrintResult(session, {{"enabled", false}, {"changed", false}}, "Backup is off already.\n");
@@ -91,8 +86,7 @@ struct NowCommand {
   void Register(cli::FlagSet& /*flags*/) {}
 
   static absl::Status Run(cli::Session& session, const client::Caller& caller,
-                          const cli::Arguments& arguments) {
-    if (!arguments.empty()) return NoArguments();
+                          const cli::Arguments& /*arguments*/) {
     STELE_TRY_ASSIGN(StoredConfig stored, ReadStoredConfig(caller));
     if (!stored.config) return BackupIsOff();
     // On a following cluster, a read waits for the source's writes.
@@ -138,8 +132,7 @@ struct BackupStatusCommand {
   void Register(cli::FlagSet& /*flags*/) {}
 
   static absl::Status Run(cli::Session& session, const client::Caller& caller,
-                          const cli::Arguments& arguments) {
-    if (!arguments.empty()) return NoArguments();
+                          const cli::Arguments& /*arguments*/) {
     const status::Survey survey = status::SurveyorOf(session).Run();
     if (survey.members.empty()) return absl::UnavailableError(survey.error);
     const std::optional<stelepb::BackupReport> report = status::BackupOf(survey);

@@ -217,10 +217,7 @@ class CertStatusCommand {
   }
 
   absl::Status Run(cli::Session& session, const client::Caller& caller,
-                   const cli::Arguments& arguments) {
-    if (!arguments.empty()) {
-      return cli::Failure(cli::kExitBadArguments, "cert status takes no arguments");
-    }
+                   const cli::Arguments& /*arguments*/) {
     STELE_TRY_ASSIGN(const pki::Registry registry, ReadRegistry(caller));
     const stelepb::Authorities& authorities = registry.authorities;
     AddAuthority(authorities.current(), "current");

@@ -62,10 +62,7 @@ class FinalizeCommand {
   }
 
   absl::Status Run(cli::Session& session, const client::Caller& caller,
-                   const cli::Arguments& arguments) const {
-    if (!arguments.empty()) {
-      return cli::Failure(cli::kExitBadArguments, "cluster finalize takes no arguments");
-    }
+                   const cli::Arguments& /*arguments*/) const {
     const status::Survey survey = status::SurveyorOf(session).Run();
     STELE_TRY(CheckAllAreUpgraded(survey, is_forced_));
     STELE_TRY(CheckPeerCertificates(survey));

@@ -86,10 +86,7 @@ class InviteCommand {
   }
 
   absl::Status Run(cli::Session& session, const client::Caller& caller,
-                   const cli::Arguments& arguments) const {
-    if (!arguments.empty()) {
-      return cli::Failure(cli::kExitBadArguments, "member invite takes no arguments");
-    }
+                   const cli::Arguments& /*arguments*/) const {
     if (ttl_ < absl::Seconds(1) || ttl_ > absl::Hours(30 * 24)) {
       return cli::Failure(cli::kExitBadArguments, "--ttl: must be from 1s to 30d");
     }

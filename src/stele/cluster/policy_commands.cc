@@ -61,11 +61,6 @@ text::Json PolicyJson(const ClusterPolicy& policy) {
           {"hold_until_ms", policy.hold_until_ms()}};
 }
 
-absl::Status RefuseArguments(const cli::Arguments& arguments) {
-  if (arguments.empty()) return absl::OkStatus();
-  return cli::Failure(cli::kExitBadArguments, "this command takes no arguments");
-}
-
 class SetCommand {
  public:
   void Register(cli::FlagSet& flags) {
@@ -75,8 +70,7 @@ class SetCommand {
   }
 
   absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
-                   const cli::Arguments& arguments) const {
-    STELE_TRY(RefuseArguments(arguments));
+                   const cli::Arguments& /*arguments*/) const {
     if (voters_.empty() && replace_after_.empty()) {
       return cli::Failure(cli::kExitBadArguments, "give --voters or --replace-after");
     }
@@ -137,8 +131,7 @@ class ShowCommand {
   void Register(cli::FlagSet& /*flags*/) {}
 
   static absl::Status Run(cli::Session& session, const client::Caller& caller,
-                          const cli::Arguments& arguments) {
-    STELE_TRY(RefuseArguments(arguments));
+                          const cli::Arguments& /*arguments*/) {
     const auto settings = client::ListSettings(caller, "cluster/");
     if (!settings.ok()) return ExplainSettingsError(settings.status());
     STELE_TRY_ASSIGN(const auto listed,
@@ -177,8 +170,7 @@ class HoldCommand {
   }
 
   absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
-                   const cli::Arguments& arguments) const {
-    STELE_TRY(RefuseArguments(arguments));
+                   const cli::Arguments& /*arguments*/) const {
     const absl::StatusOr<absl::Duration> hold =
         duration_ == "0" ? absl::ZeroDuration() : text::ParseDuration(duration_);
     if (!hold.ok() || *hold > absl::Hours(365 * 24)) {

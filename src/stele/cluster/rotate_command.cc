@@ -25,10 +25,7 @@ class RotateCommand {
   }
 
   absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
-                   const cli::Arguments& arguments) const {
-    if (!arguments.empty()) {
-      return cli::Failure(cli::kExitBadArguments, "cert rotate-ca takes no arguments");
-    }
+                   const cli::Arguments& /*arguments*/) const {
     STELE_TRY(CheckNotAdopting(caller));
     absl::StatusOr<std::string> old_id = Request(caller);
     while (absl::IsAborted(old_id.status())) old_id = Request(caller);

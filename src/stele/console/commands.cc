@@ -24,10 +24,7 @@ class ConsoleCommand {
   }
 
   absl::Status Run(cli::Session& session, const client::Caller& caller,
-                   const history::Arguments& arguments) const {
-    if (!arguments.empty()) {
-      return cli::Failure(cli::kExitBadArguments, "console takes no arguments");
-    }
+                   const history::Arguments& /*arguments*/) const {
     const absl::StatusOr<ListenAddress> address = ParseListenAddress(listen_);
     if (!address.ok()) {
       return cli::Failure(cli::kExitBadArguments, std::string(address.status().message()));

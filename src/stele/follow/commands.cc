@@ -24,11 +24,6 @@ namespace {
 using stelepb::FollowPlan;
 using stelepb::FollowRequest;
 
-absl::Status RefuseArguments(const cli::Arguments& arguments) {
-  if (arguments.empty()) return absl::OkStatus();
-  return cli::Failure(cli::kExitBadArguments, "this command takes no arguments");
-}
-
 void PrintOutcome(const FollowPlan& plan, const std::string& lines) {
   const nlohmann::json json = {{"promoted_revision", plan.promoted_revision()},
                                {"pause_ms", plan.pause_ms()},
@@ -40,8 +35,7 @@ struct StatusCommand {
   void Register(cli::FlagSet& /*flags*/) {}
 
   static absl::Status Run(cli::Session& session, const client::Caller& /*caller*/,
-                          const cli::Arguments& arguments) {
-    STELE_TRY(RefuseArguments(arguments));
+                          const cli::Arguments& /*arguments*/) {
     const status::Survey survey = status::SurveyorOf(session).Run();
     if (survey.members.empty()) return cli::Failure(cli::kExitError, text::Printable(survey.error));
     std::optional<stelepb::FollowReport> report = status::FollowOf(survey);
@@ -66,8 +60,7 @@ class PromoteCommand {
   }
 
   absl::Status Run(cli::Session& session, const client::Caller& caller,
-                   const cli::Arguments& arguments) const {
-    STELE_TRY(RefuseArguments(arguments));
+                   const cli::Arguments& /*arguments*/) const {
     if (forces_ && keeps_source_) {
       return cli::Failure(cli::kExitBadArguments, "--force cannot keep the source");
     }
@@ -121,8 +114,7 @@ struct PlainCommand {
   void Register(cli::FlagSet& /*flags*/) {}
 
   static absl::Status Run(cli::Session& session, const client::Caller& caller,
-                          const cli::Arguments& arguments) {
-    STELE_TRY(RefuseArguments(arguments));
+                          const cli::Arguments& /*arguments*/) {
     FollowRequest request;
     request.set_action(kAction);
     STELE_TRY_ASSIGN(const FollowPlan plan, Request(session, caller, request));

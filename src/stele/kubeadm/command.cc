@@ -43,10 +43,7 @@ class MoveCommand {
     flags.Shorthand('y');
   }
 
-  absl::Status Run(const cli::Arguments& arguments) {
-    if (!arguments.empty()) {
-      return cli::Failure(cli::kExitBadArguments, "migrate kubeadm takes no arguments");
-    }
+  absl::Status Run(const cli::Arguments& /*arguments*/) {
     if (absl::Status valid = image_.empty() ? absl::OkStatus() : CheckImage(image_); !valid.ok()) {
       return cli::BlameFlag("--image", valid);
     }

@@ -248,8 +248,7 @@ struct ListCommand {
   void Register(cli::FlagSet& /*flags*/) {}
 
   static absl::Status Run(cli::Session& session, const client::Caller& /*caller*/,
-                          const cli::Arguments& arguments) {
-    if (!arguments.empty()) return Usage("quota list takes no arguments");
+                          const cli::Arguments& /*arguments*/) {
     status::Surveyor surveyor = status::SurveyorOf(session);
     bool only_own = false;
     const auto quotas = status::ClusterQuotas(surveyor, surveyor.Run(), &only_own);

@@ -97,8 +97,7 @@ class ServeCommand {
   }
 
   absl::Status Run(cli::Session& /*session*/, const client::Caller& caller,
-                   const cli::Arguments& arguments) const {
-    if (!arguments.empty()) return BadUsage("service serve takes no arguments");
+                   const cli::Arguments& /*arguments*/) const {
     STELE_TRY(domain_.Validate());
     if (dns_listen_ == kOff && http_listen_ == kOff) {
       return BadUsage("--dns-listen and --http-listen are both off, so there is nothing to serve");

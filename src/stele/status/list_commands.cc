@@ -36,10 +36,7 @@ class WatchersCommand {
   }
 
   absl::Status Run(cli::Session& session, const client::Caller& /*caller*/,
-                   const cli::Arguments& arguments) const {
-    if (!arguments.empty()) {
-      return cli::Failure(cli::kExitBadArguments, "watchers takes no arguments");
-    }
+                   const cli::Arguments& /*arguments*/) const {
     Surveyor surveyor = SurveyorOf(session);
     const Survey survey = surveyor.Run();
     if (survey.members.empty()) return cli::Failure(cli::kExitBadConnection, survey.error);

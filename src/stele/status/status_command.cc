@@ -24,10 +24,7 @@ class StatusCommand {
   }
 
   absl::Status Run(cli::Session& session, const client::Caller& /*caller*/,
-                   const cli::Arguments& arguments) const {
-    if (!arguments.empty()) {
-      return cli::Failure(cli::kExitBadArguments, "status takes no arguments");
-    }
+                   const cli::Arguments& /*arguments*/) const {
     Surveyor surveyor = SurveyorOf(session);
     const Survey survey = surveyor.Run();
     Verdict verdict = Judge(survey, absl::Now());
