@@ -66,4 +66,9 @@ absl::Status WithMissingGrants(const absl::Status& status, const client::Caller&
                                           : status;
 }
 
+absl::Status WithRootAdvice(const absl::Status& status) {
+  if (!absl::IsPermissionDenied(status)) return status;
+  return absl::PermissionDeniedError("permission denied: this needs a user with the root role");
+}
+
 }  // namespace stele::cli

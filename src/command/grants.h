@@ -45,6 +45,9 @@ std::vector<KeyGrant> MissingGrants(const client::Caller& caller,
 absl::Status WithMissingGrants(const absl::Status& status, const client::Caller& caller,
                                const std::vector<KeyGrant>& needed);
 
+// For a call that only the root role may make.
+absl::Status WithRootAdvice(const absl::Status& status);
+
 // What a server answers to a request without permission.
 inline absl::Status DeniedError() {
   return absl::PermissionDeniedError("etcdserver: permission denied");

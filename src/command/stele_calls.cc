@@ -12,7 +12,11 @@ using Stub = stelepb::Stele::Stub;
 template <typename Request, typename Response>
 absl::StatusOr<Response> CallStele(const Caller& caller, Method<Stub, Request, Response> method,
                                    const Request& request, CallKind kind = CallKind::kRead) {
-  return Call<stelepb::Stele>(*caller.client->connections(), kind, method, request, caller.options);
+  absl::StatusOr<Response> response =
+      Call<stelepb::Stele>(*caller.client->connections(), kind, method, request, caller.options);
+  if (!absl::IsUnimplemented(response.status())) return response;
+  return absl::UnimplementedError(
+      "this server is not Stele, or too old for this command; check --endpoints");
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// The calls of proto/stele.proto. etcd and release 0.1.0 answer all of them with Unimplemented.
+// The calls of proto/stele.proto. With etcd, all of them fail with Unimplemented.
 #pragma once
 
 #include "absl/status/statusor.h"
@@ -28,7 +28,7 @@ absl::StatusOr<stelepb::ListFolderResponse> ListFolder(const Caller& caller,
 absl::StatusOr<etcdserverpb::TxnResponse> CommitOrTxn(const Caller& caller,
                                                       const etcdserverpb::TxnRequest& request,
                                                       const std::string& message);
-// History shows `message` with the changes, if every member runs release 0.3.0 or later.
+// History shows `message` with the changes.
 absl::StatusOr<etcdserverpb::TxnResponse> Commit(const Caller& caller,
                                                  const etcdserverpb::TxnRequest& request,
                                                  const std::string& message = "");

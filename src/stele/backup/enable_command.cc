@@ -66,7 +66,7 @@ absl::StatusOr<stelepb::CheckBackupResponse> CheckMembers(const cli::Session& se
     const absl::StatusOr<stelepb::CheckBackupResponse> checked =
         client::CheckBackup({surveyor.CallerOf(member).client, {kMemberCheckTime}}, request);
     if (!checked.ok()) {
-      const std::string reason(ExplainOldServer(checked.status()).message());
+      const std::string reason(checked.status().message());
       return MemberFailure(member, absl::StrCat("cannot use ", text::Printable(config->url()), ": ",
                                                 WithUrlOf(*config, reason)));
     }
@@ -226,8 +226,8 @@ class EnableCommand {
     const bool is_possible = has_cas && !config->key_file().empty();
     if (includes_cas_ && !is_possible) {
       return cli::Failure(cli::kExitError,
-                          "nothing was changed: --include-cas needs --key-file, and a cluster of "
-                          "Stele 0.4.0 or later that was made with --init");
+                          "nothing was changed: --include-cas needs --key-file, and a cluster "
+                          "that was made with --init");
     }
     const bool by_default = stored.config ? stored.config->includes_cas()
                                           : is_possible && (stored.progress.archive_id().empty() ||

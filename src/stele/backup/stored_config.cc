@@ -40,7 +40,7 @@ std::string TakeLoss(const StoredConfig& stored, stelepb::BackupReport* report) 
 absl::StatusOr<StoredConfig> ReadStoredConfig(const client::Caller& caller) {
   const absl::StatusOr<stelepb::ListSettingsResponse> listed =
       client::ListSettings(caller, "backup/");
-  if (!listed.ok()) return ExplainOldServer(listed.status());
+  if (!listed.ok()) return listed.status();
   StoredConfig stored;
   stored.cluster_id = listed->header().cluster_id();
   stored.revision = listed->header().revision();
@@ -133,14 +133,6 @@ absl::Status AwaitLeader(
 
 std::string WithUrlOf(const stelepb::BackupConfig& config, const std::string& text) {
   return WithBackupUrl(text, pki::ShellWord(config.url()));
-}
-
-absl::Status ExplainOldServer(const absl::Status& status) {
-  if (!absl::IsUnimplemented(status)) return status;
-  return absl::FailedPreconditionError(
-      "continuous backup needs Stele 0.3.0 or later on every member; until then use `stele "
-      "snapshot "
-      "save`");
 }
 
 }  // namespace stele::backup

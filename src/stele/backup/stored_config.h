@@ -42,9 +42,6 @@ absl::Status AwaitLeader(
 // Fills the URL into the commands that an error of the backup suggests.
 std::string WithUrlOf(const stelepb::BackupConfig& config, const std::string& text);
 
-// Replaces Unimplemented by what to do.
-absl::Status ExplainOldServer(const absl::Status& status);
-
 // Writes or removes archive::kEndingSetting.
 absl::Status MarkEnding(const client::Caller& caller, bool is_ending);
 

@@ -13,6 +13,7 @@
 #include "src/base/status_macros.h"
 #include "src/base/text/time_text.h"
 #include "src/client/boot_time.h"
+#include "src/command/grants.h"
 #include "src/command/listing.h"
 #include "src/command/result.h"
 #include "src/stele/cluster/commands.h"
@@ -28,7 +29,7 @@ absl::StatusOr<ClusterPolicy> ChangePolicy(
     const client::Caller& caller, const std::function<absl::Status(ClusterPolicy*)>& change) {
   while (true) {
     const auto listed = client::ListSettings(caller, pki::kPolicySetting);
-    if (!listed.ok()) return ExplainSettingsError(listed.status());
+    if (!listed.ok()) return cli::WithRootAdvice(listed.status());
     const stelepb::Setting stored =
         listed->settings().empty() ? stelepb::Setting() : listed->settings(0);
     ClusterPolicy policy;
@@ -133,7 +134,7 @@ class ShowCommand {
   static absl::Status Run(cli::Session& session, const client::Caller& caller,
                           const cli::Arguments& /*arguments*/) {
     const auto settings = client::ListSettings(caller, "cluster/");
-    if (!settings.ok()) return ExplainSettingsError(settings.status());
+    if (!settings.ok()) return cli::WithRootAdvice(settings.status());
     STELE_TRY_ASSIGN(const auto listed,
                      caller.client->MemberList(/*linearizable=*/true, caller.options));
     std::map<std::string, std::string> values;

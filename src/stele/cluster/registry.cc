@@ -11,22 +11,13 @@
 #include "src/base/status/follow_findings.h"
 #include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
+#include "src/command/grants.h"
 
 namespace stele::cluster {
 
-absl::Status ExplainSettingsError(const absl::Status& status) {
-  if (absl::IsUnimplemented(status)) {
-    return absl::UnimplementedError("this needs members that run Stele 0.3.0 or later");
-  }
-  if (absl::IsPermissionDenied(status)) {
-    return absl::PermissionDeniedError("permission denied: this needs a user with the root role");
-  }
-  return status;
-}
-
 absl::StatusOr<pki::Registry> ReadRegistry(const client::Caller& caller) {
   const auto listed = client::ListSettings(caller, "pki/");
-  if (!listed.ok()) return ExplainSettingsError(listed.status());
+  if (!listed.ok()) return cli::WithRootAdvice(listed.status());
   pki::Registry registry = pki::Registry::Of(listed->settings());
   // A restored cluster has the settings of the one that was backed up.
   if (registry.authorities.cluster_id() != listed->header().cluster_id()) {
@@ -53,7 +44,7 @@ void AnnounceAtSource(const client::Caller& caller, const std::string& change) {
 
 absl::Status CheckNotAdopting(const client::Caller& caller) {
   const auto listed = client::ListSettings(caller, pki::kAdoptionSetting);
-  if (!listed.ok()) return ExplainSettingsError(listed.status());
+  if (!listed.ok()) return cli::WithRootAdvice(listed.status());
   stelepb::Adoption adoption;
   if (listed->settings().empty() ||
       (adoption.ParseFromString(listed->settings(0).value()) && adoption.is_finished())) {
@@ -70,7 +61,7 @@ absl::Status PutSetting(const client::Caller& caller, const std::string& name,
   change.set_value(value);
   change.set_check_version(if_version.has_value());
   change.set_if_version(if_version.value_or(0));
-  return ExplainSettingsError(client::ChangeSetting(caller, change).status());
+  return cli::WithRootAdvice(client::ChangeSetting(caller, change).status());
 }
 
 absl::StatusOr<std::string> DescribeRotation(const client::Caller& caller,

@@ -11,9 +11,6 @@
 
 namespace stele::cluster {
 
-// Says what is needed if a call for the settings is refused.
-absl::Status ExplainSettingsError(const absl::Status& status);
-
 // Fails unless the cluster was started with --init.
 absl::StatusOr<pki::Registry> ReadRegistry(const client::Caller& caller);
 

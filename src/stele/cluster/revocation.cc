@@ -9,6 +9,7 @@
 #include "src/base/status_macros.h"
 #include "src/client/boot_time.h"
 #include "src/client/server_errors.h"
+#include "src/command/grants.h"
 #include "src/command/poll.h"
 #include "src/stele/cluster/registry.h"
 
@@ -25,7 +26,7 @@ absl::Status ChangeCertificates(const client::Caller& caller, const pki::Setting
     const cli::Poll poll(absl::Milliseconds(250), absl::Seconds(10));
     absl::Status status;
     do {
-      status = ExplainSettingsError(client::ChangeSetting(caller, change).status());
+      status = cli::WithRootAdvice(client::ChangeSetting(caller, change).status());
     } while (absl::IsUnavailable(status) && poll.Wait());
     // Aborted: an earlier attempt or a concurrent command has done it.
     if (!status.ok() && !absl::IsAborted(status)) return status;

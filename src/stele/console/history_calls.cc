@@ -21,7 +21,7 @@ absl::StatusOr<stelepb::HistoryResponse> HistoryByRanges(const client::Caller& c
                                                          const stelepb::HistoryRequest& request) {
   if (!request.range_end().empty()) {
     return absl::UnimplementedError(
-        "this server cannot list the changes in a folder, which needs Stele 0.2.0 or later; open a "
+        "this server cannot list the changes in a folder, because it is not Stele; open a "
         "key to see its earlier versions");
   }
   std::int64_t revision = 0;

@@ -27,11 +27,6 @@ using Limits = stelepb::QuotaLimits;
 
 absl::Status Usage(const std::string& text) { return cli::Failure(cli::kExitBadArguments, text); }
 
-absl::Status ExplainNoQuotas(const absl::Status& status) {
-  if (!absl::IsUnimplemented(status)) return status;
-  return absl::FailedPreconditionError("quotas need Stele 0.3.0 or later on every member");
-}
-
 struct LimitFlag {
   enum class For : std::uint8_t { kPrefix, kUser, kBoth };
   const char* name;
@@ -109,7 +104,7 @@ struct StoredQuota {
 
 absl::StatusOr<StoredQuota> ReadQuota(const client::Caller& caller, const QuotaName& name) {
   const auto listed = client::ListSettings(caller, QuotaSetting(name));
-  if (!listed.ok()) return ExplainNoQuotas(listed.status());
+  if (!listed.ok()) return listed.status();
   StoredQuota stored;
   if (listed->settings().empty() || listed->settings(0).name() != QuotaSetting(name)) return stored;
   STELE_TRY_ASSIGN(const stelepb::QuotasResponse all, client::Quotas(caller));
@@ -252,7 +247,7 @@ struct ListCommand {
     status::Surveyor surveyor = status::SurveyorOf(session);
     bool only_own = false;
     const auto quotas = status::ClusterQuotas(surveyor, surveyor.Run(), &only_own);
-    if (!quotas.ok()) return ExplainNoQuotas(quotas.status());
+    if (!quotas.ok()) return quotas.status();
     if (only_own) std::cerr << cli::kOnlyReadableNote;
     if (session.format() != cli::Format::kJson) {
       cli::Session::Write(quotas->empty() ? "No quotas.\n" : status::QuotaTable(*quotas));

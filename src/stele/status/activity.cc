@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "src/base/text/printable.h"
+#include "src/command/grants.h"
 
 namespace stele::status {
 namespace {
@@ -80,7 +81,7 @@ absl::StatusOr<stelepb::ActivityResponse> ClusterActivity(const Surveyor& survey
     if (activity.ok()) {
       members.push_back(*std::move(activity));
     } else {
-      failure = ExplainInspectError(activity.status());
+      failure = cli::WithRootAdvice(activity.status());
     }
   }
   if (members.empty()) return failure;

@@ -10,6 +10,7 @@
 #include "src/base/status_macros.h"
 #include "src/base/text/printable.h"
 #include "src/command/go_text.h"
+#include "src/command/grants.h"
 #include "src/command/listing.h"
 #include "src/command/own_grants.h"
 #include "src/stele/history/command_parts.h"
@@ -129,7 +130,7 @@ absl::StatusOr<stelepb::WatchersResponse> VisibleWatchers(const client::Caller& 
     request->set_only_own(true);
     listed = client::Watchers(caller, *request);
   }
-  return listed.ok() ? listed : ExplainInspectError(listed.status());
+  return listed.ok() ? listed : cli::WithRootAdvice(listed.status());
 }
 
 nlohmann::json WatcherJson(const MemberState& member, const stelepb::WatcherInfo& watcher) {

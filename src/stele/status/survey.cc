@@ -277,14 +277,4 @@ Survey Surveyor::Run() {
   return survey;
 }
 
-absl::Status ExplainInspectError(const absl::Status& status) {
-  if (absl::IsUnimplemented(status)) {
-    return absl::UnimplementedError("this needs members that run Stele 0.2.0 or later");
-  }
-  if (absl::IsPermissionDenied(status)) {
-    return absl::PermissionDeniedError("permission denied: this needs a user with the root role");
-  }
-  return status;
-}
-
 }  // namespace stele::status

@@ -54,7 +54,4 @@ class Surveyor {
   std::map<std::string, std::unique_ptr<client::Client>> clients_;  // by endpoint
 };
 
-// Says what is needed if Activity or Watchers is refused.
-absl::Status ExplainInspectError(const absl::Status& status);
-
 }  // namespace stele::status

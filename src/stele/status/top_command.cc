@@ -79,8 +79,7 @@ class TopCommand {
   absl::Status Run(cli::Session& session, const client::Caller& /*caller*/,
                    const cli::Arguments& /*arguments*/) const {
     if (interval_ < absl::Milliseconds(200) || interval_ > absl::Seconds(5)) {
-      return cli::Failure(cli::kExitBadArguments,
-                          "top takes an --interval from 0.2s to 5s");
+      return cli::Failure(cli::kExitBadArguments, "top takes an --interval from 0.2s to 5s");
     }
     const bool is_json = session.format() == cli::Format::kJson;
     const bool redraws = ::isatty(STDOUT_FILENO) != 0 && !is_json;

@@ -95,7 +95,7 @@ export class Timeline {
     if (end && this.#history.archive_note) end += ` ${this.#history.archive_note}`;
     if (isPartial) {
       end = 'This server records no times or users, and shows no versions from before a delete or a ' +
-        'compaction. Stele 0.2.0 and later record times and users, and list deletes.';
+        'compaction. Stele records times and users, and lists deletes.';
     }
     if (changes.some(({diff}) => /^(---|\+\+\+) .*, secrets masked/m.test(diff))) this.onMasked();
     /** @param {(button: HTMLButtonElement) => unknown} read @returns {(event: MouseEvent) => unknown} */
