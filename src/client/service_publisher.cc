@@ -30,8 +30,8 @@ ServicePublisher::ServicePublisher(Client& client, ServiceInstance instance,
       ttl_(ttl),
       confirm_(std::move(confirm)) {
   report_.machine = absl::AsciiStrToLower(OwnHostName());
-  expectation_ = InArray(
-      ReportJson(instance_, {.reason = "", .since = absl::Now(), .machine = report_.machine}));
+  expectation_ =
+      ReportJson(instance_, {.reason = "", .since = absl::Now(), .machine = report_.machine});
   keys_[kRecord].name = ServiceKey(domain, instance_.service, instance_.name);
   keys_[kReport].name = kHealthRoot + keys_[kRecord].name;
   keys_[kDrain].name = keys_[kReport].name + kDrainSuffix;

@@ -162,7 +162,7 @@ bool FollowsDrains(const InstanceKeys& keys, const Facts& facts) {
 
 }  // namespace
 
-std::string EncodeDrain(const Drain& drain) { return InArray(text::JsonText(text::ToJson(drain))); }
+std::string EncodeDrain(const Drain& drain) { return text::JsonText(text::ToJson(drain)); }
 
 Drain DecodeDrain(const std::string& value) {
   Drain drain;
