@@ -115,10 +115,14 @@ bool DecodeCopy(const stele::Entry& entry, Configuration& configuration) {
   return true;
 }
 
+// Release 0.7.0 cannot read a record in an array, and so stops. It would not know the digests, and
+// would deliver a configuration that was refused.
+std::string HiddenFromRelease07(const std::string& record) { return "[" + record + "]"; }
+
 template <typename Record>
 bool DecodeJson(const std::string& value, Record& record) {
-  return text::FromJson(text::Json::parse(value, nullptr, /*allow_exceptions=*/false), record)
-      .empty();
+  const text::Json json = text::Json::parse(value, nullptr, /*allow_exceptions=*/false);
+  return text::FromJson(json.is_array() && json.size() == 1 ? json[0] : json, record).empty();
 }
 
 bool DecodeGood(const stele::Entry& entry, Configuration& configuration) {
@@ -212,7 +216,7 @@ std::string EncodeReplica(const ReplicaRecord& record) {
 }
 
 std::string EncodeLiveReplica(const ReplicaRecord& record) {
-  return absl::StrCat("[", EncodeReplica(record), "]");
+  return HiddenFromRelease07(EncodeReplica(record));
 }
 
 absl::StatusOr<RolloutView> DecodeRollout(const std::string& name, const stele::Changes& records) {
@@ -227,10 +231,8 @@ absl::StatusOr<RolloutView> DecodeRollout(const std::string& name, const stele::
       is_valid = DecodeJson(*entry.value, view.state);
     } else if (absl::ConsumePrefix(&rest, kReplicasFolder)) {
       ReplicaRecord& replica = view.replicas[std::string(rest)];
-      absl::string_view object = *entry.value;
-      replica.is_of_release_0_7 =
-          !absl::ConsumePrefix(&object, "[") || !absl::ConsumeSuffix(&object, "]");
-      is_valid = DecodeJson(std::string(object), replica);
+      replica.is_of_release_0_7 = !entry.value->starts_with('[');
+      is_valid = DecodeJson(*entry.value, replica);
     } else if (absl::ConsumePrefix(&rest, kRosterFolder)) {
       is_valid = DecodeJson(*entry.value, view.roster[std::string(rest)]);
       view.roster[std::string(rest)].joined_revision = entry.mod_revision;
@@ -251,9 +253,11 @@ absl::Status WriteRollout(const client::Caller& caller, const std::string& name,
                           const RolloutView& view, const RolloutState& state,
                           const std::string& group, const std::optional<Configuration>& good) {
   const std::string prefix = RolloutPrefix(name);
+  std::string value = text::JsonText(text::ToJson(state));
+  if (!state.rejections.empty()) value = HiddenFromRelease07(value);
   client::TxnBuilder txn;
   txn.When(client::ModRevisionOf(prefix + kStateName) == view.state_revision)
-      .Then(client::PutOf(prefix + kStateName, text::JsonText(text::ToJson(state))));
+      .Then(client::PutOf(prefix + kStateName, value));
   if (good) {
     const GoodRecord record = {good->digest, good->revision, good->read_at,
                                absl::StrCat(view.cluster_id), good->is_expired};

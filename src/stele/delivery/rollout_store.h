@@ -25,8 +25,7 @@ absl::StatusOr<Configuration> RecoverKeys(const client::Caller& caller,
                                           const Snapshot& latest);
 
 std::string EncodeReplica(const ReplicaRecord& record);
-// The same in an array, which stops a replica of release 0.7.0. That would not know the digests,
-// and would deliver a configuration that was refused.
+// The same in a form that stops a replica of release 0.7.0.
 std::string EncodeLiveReplica(const ReplicaRecord& record);
 // Ignores the entries of other rollouts. A record that cannot be read is an error.
 absl::StatusOr<RolloutView> DecodeRollout(const std::string& name, const stele::Changes& records);

@@ -227,6 +227,9 @@ class RolloutTest(DeliveryCase):
         self.eventually(lambda: not self.values("/stele/rollouts/shop/secrets/"))
         self.assertIn("exit status 3", self.stele("rollout", "status", "--wait", code=1))
         self.assert_no_digest_of("1", "crash")
+        for name in "state", "replicas/":
+            (record,) = self.values("/stele/rollouts/shop/" + name).values()
+            self.assertIsInstance(json.loads(record), list, "release 0.7.0 could read it")
         self.stele("rollout", "forget", "shop")
         self.apply(1)
         self.assertEqual(self.starts(), ["1"])
