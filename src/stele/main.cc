@@ -110,7 +110,7 @@ class Program {
     CommandFlags flags(command, argv0_);
     auto arguments = flags.all.Parse(words_);
     if (!arguments.ok()) {
-      return UsageError(FlagProblem(arguments.status()) + SuggestFlag(words_, flags.all),
+      return UsageError(FlagProblem(arguments.status(), flags.all) + SuggestFlag(words_, flags.all),
                         command == nullptr ? found.group : command->path);
     }
     const bool has_stray_word =
@@ -148,10 +148,13 @@ class Program {
     return WithNextStep(command, flags.runner(session, arguments));
   }
 
-  // A word that is no flag may be a value, and so a secret.
-  std::string FlagProblem(const absl::Status& status) const {
+  // Beside an argument, such as a key, an unknown flag may be a value, and so a secret.
+  std::string FlagProblem(const absl::Status& status, const FlagSet& flags) const {
     std::string problem(status.message());
-    if (!absl::IsNotFound(status) || HasEtcdName(argv0_)) return problem;
+    if (!absl::IsNotFound(status) || HasEtcdName(argv0_) ||
+        flags.ArgumentPositions(words_).empty()) {
+      return problem;
+    }
     if (!IsPersonLooking(false)) problem = "unknown flag, which only a terminal shows";
     return problem + "; write -- before an argument that starts with a dash";
   }

@@ -43,10 +43,11 @@ class WordsTest(unittest.TestCase):
         self.assertNotIn("Did you mean", run("xyzzy").stderr)
 
     def test_an_unknown_flag_stays_out_of_a_log(self):
-        for line in "put k -hunter2", "user add --hunter2", "lock --hunter2":
+        for line in "put k -hunter2", "user add anna --hunter2", "elect x --hunter2":
             with self.subTest(line):
                 self.assertIn("write -- before an argument", run(line).stderr)
                 self.assertNotIn("unter2", run(line).stderr)
+        self.assertIn("unknown flag: --nosuch", run("status --nosuch").stderr)
 
     def test_a_wrapper_never_takes_the_flags_of_its_program(self):
         for wrapper, place in {
