@@ -62,9 +62,9 @@ class RegisterCommand {
 
   absl::Status Run(cli::Session& session, const Strings& arguments) const {
     STELE_TRY(domain_.Validate());
-    STELE_TRY_ASSIGN(const client::ServiceInstance instance, ParseInstance(arguments));
     const std::optional<int64_t> ttl = cli::ParseWholeSeconds(ttl_);
     if (!ttl) return BadUsage("--ttl must be a duration of whole seconds, such as 10s");
+    STELE_TRY_ASSIGN(const client::ServiceInstance instance, ParseInstance(arguments));
     supervisor::Options options = options_;
     options.command.assign(arguments.begin() + 2, arguments.end());
     STELE_TRY(options.Validate());

@@ -39,7 +39,8 @@ class ExecTest(DeliveryCase):
         self.put("/c/node/options", "--require=x")
         words = ["exec", "--prefix=/c/", "printenv", "NODE_OPTIONS"]
         self.assertIn("--allow-variable NODE_OPTIONS", self.stele(*words, code=3))
-        self.assertEqual(self.stele(*words, "--allow-variable=NODE_OPTIONS"), "--require=x\n")
+        words.insert(1, "--allow-variable=NODE_OPTIONS")
+        self.assertEqual(self.stele(*words), "--require=x\n")
 
     def test_it_restarts_once_for_a_change_and_keeps_the_last_good_environment(self):
         self.put_all(a="1", b="1")
