@@ -28,7 +28,7 @@ class Substitution {
         result += Braced(depth, used);
       } else if (Skip("$")) {
         const std::string name = TakeName();
-        result += name.empty() ? "$" : Plain(name, used);
+        result += name.empty() ? "$" : Plain(name, used, /*has_braces=*/false);
       } else {
         if (rest_[0] == '{') ++open_braces;
         if (rest_[0] == '}') --open_braces;
@@ -60,18 +60,25 @@ class Substitution {
     return name;
   }
 
-  std::string Plain(const std::string& name, bool used) {
+  std::string Plain(const std::string& name, bool used, bool has_braces) {
     if (!used) return "";
-    const auto found = variables_.find(name);
+    auto found = variables_.find(name);
+    if (found == variables_.end()) found = variables_.find(kUnsetVariables);
     if (found != variables_.end()) return found->second;
-    report_.Warn(where_, absl::StrCat("variable ", Quoted(name),
-                                      " is not set and becomes empty; write $$ for a literal $"));
+    // What follows a bare $ may be the rest of a password.
+    report_.Error(
+        where_, has_braces
+                    ? absl::StrCat("variable ", Quoted(name),
+                                   " is not set; set it in the environment or in .env, or write ${",
+                                   name, ":-} if it may be empty")
+                    : "a $NAME names a variable that is not set; set it, write ${NAME:-} if it may "
+                      "be empty, or write $$ for a literal $");
     return "";
   }
 
   std::string Braced(int depth, bool used) {
     const std::string name = TakeName();
-    if (!name.empty() && Skip("}")) return Plain(name, used);
+    if (!name.empty() && Skip("}")) return Plain(name, used, /*has_braces=*/true);
     const bool empty_is_unset = Skip(":");
     const char operation = rest_.empty() ? '\0' : rest_[0];
     if (name.empty() || !(Skip("-") || Skip("+") || Skip("?"))) {

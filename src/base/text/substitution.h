@@ -10,7 +10,11 @@
 
 namespace stele::text {
 
-// Values of variables are not substituted again. Problems go to `report`.
+// An entry of this name in `variables` gives the value of those that are not set.
+inline constexpr char kUnsetVariables[] = "";
+
+// Values of variables are not substituted again. Problems go to `report`. A variable without a
+// value or a default is an error.
 std::string Substitute(std::string_view text, const StringMap& variables, const Location& where,
                        Report& report);
 

@@ -9,6 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "src/base/status_macros.h"
+#include "src/base/text/substitution.h"
 #include "src/fleet/compose/build_keys.h"
 #include "src/fleet/compose/build_order.h"
 #include "src/fleet/compose/dependency_keys.h"
@@ -63,13 +64,15 @@ class JobCollector {
                ProjectNameOf(given_name.empty() ? project_.name : given_name, project_.directory);
   }
 
-  ComposeFile Finish(const std::string& file, bool builds) {
+  const std::set<std::string>& all_services() const { return all_services_; }
+
+  ComposeFile Finish(const std::string& file, const ComposeOptions& options) {
     ComposeFile result = {
         .jobs = {}, .warnings = {}, .project = project_.name, .services = all_services_};
     for (const Setting& service : services_) {
       result.jobs.push_back(ReadService(service, project_, report_));
       if (!service.At("build").present()) continue;
-      if (builds) {
+      if (options.builds) {
         AddBuild(service, result.jobs.back().spec.container.image, result.builds);
       } else {
         result.unbuilt[result.jobs.back().name] = service.At("image").present();
@@ -85,7 +88,13 @@ class JobCollector {
     for (size_t i = 0; i < services_.size(); ++i) CheckService(services_[i], result.jobs[i]);
     for (const std::string& profile : active_profiles_) {
       if (profile == "*" || known_profiles_.contains(profile)) continue;
-      report_.Warn({file}, absl::StrCat("no service has the profile ", Quoted(profile)));
+      const std::string text = "no service has the profile " + Quoted(profile);
+      // COMPOSE_PROFILES may be set for several projects.
+      if (std::ranges::contains(options.profiles, profile)) {
+        report_.Error({file}, text + "; correct --profile, or leave it out");
+      } else {
+        report_.Warn({file}, text);
+      }
     }
     if (services_.empty() && known_profiles_.empty()) {
       report_.Error({file}, "has no services; list them under the top-level key `services`");
@@ -171,8 +180,9 @@ ComposeFile ReadProject(const ComposeOptions& options, bool name_only, Report& r
                          ActiveProfiles(options, variables), report);
   for (const Node& document : documents) collector.AddDocument(loader.View(document));
   const std::string name = collector.NameProject(variables[kProjectNameVariable]);
-  if (name_only) return {.jobs = {}, .warnings = {}, .project = name};
-  return collector.Finish(options.path == "-" ? "<stdin>" : options.path, options.builds);
+  if (name_only)
+    return {.jobs = {}, .warnings = {}, .project = name, .services = collector.all_services()};
+  return collector.Finish(options.path == "-" ? "<stdin>" : options.path, options);
 }
 
 }  // namespace
@@ -194,11 +204,17 @@ Strings FilesInEnvironment(const ComposeOptions& options) {
                         absl::SkipEmpty());
 }
 
+absl::StatusOr<ComposeFile> ReadOutline(ComposeOptions options) {
+  options.environment.emplace(text::kUnsetVariables, "");
+  compose::Report report;
+  ComposeFile file = compose::ReadProject(options, /*name_only=*/true, report);
+  STELE_TRY(report.status());
+  return file;
+}
+
 absl::StatusOr<std::string> ReadProjectName(const ComposeOptions& options) {
   if (!options.project.empty()) return compose::ProjectNameOf(options.project, ".");
-  compose::Report report;
-  const ComposeFile file = compose::ReadProject(options, /*name_only=*/true, report);
-  STELE_TRY(report.status());
+  STELE_TRY_ASSIGN(const ComposeFile file, ReadOutline(options));
   return file.project;
 }
 

@@ -52,6 +52,9 @@ struct ComposeFile {
 // `FILE:LINE: ` and are safe to print.
 absl::StatusOr<ComposeFile> ReadCompose(const ComposeOptions& options);
 
+// Only the names of the project and of its services. Variables need not be set.
+absl::StatusOr<ComposeFile> ReadOutline(ComposeOptions options);
+
 // The files that COMPOSE_FILE names, in the environment or in the env file.
 Strings FilesInEnvironment(const ComposeOptions& options);
 absl::StatusOr<std::string> ReadProjectName(const ComposeOptions& options);

@@ -40,7 +40,7 @@ class DataReview {
       FindFormerNames(job);
       FindSecondDatabase(job);
       WarnOfSameServiceElsewhere(job);
-      WarnOfGapsInBackup(job);
+      FindGapsInBackup(job);
       WarnOfDroppedAnonymousVolumes(job);
     }
     for (const auto& [name, volume] : wanted) {
@@ -146,7 +146,7 @@ class DataReview {
       // After the loss of a store, two jobs may have such a name. Its label gives it to one
       // project.
       if (may_be_apart || data->volume.starts_with("stele.")) continue;
-      result_.second_database = absl::StrCat(
+      result_.refusal = absl::StrCat(
           "nothing was changed, because ", job.name, " would be a second database server on ",
           data->volume.empty() ? data->source : "volume " + data->volume, ", beside the job ", name,
           ", and the two would lose data. Give this project its own volume, with another `name`; "
@@ -175,21 +175,36 @@ class DataReview {
     }
   }
 
-  void WarnOfGapsInBackup(const JobRequest& job) {
+  void FindGapsInBackup(const JobRequest& job) {
     if (!job.spec.backup) return;
+    bool saves_data = !job.spec.backup->dump.empty();
+    std::string gap;
     for (const Mount& mount : job.spec.container.mounts) {
+      if (mount.read_only || mount.type == Mount::Type::kTmpfs) continue;
       const bool is_path = mount.type == Mount::Type::kBind && mount.volume.empty();
-      if (mount.read_only || (!is_path && mount.driver.empty() && mount.driver_options.empty())) {
+      if (!is_path && mount.driver.empty() && mount.driver_options.empty()) {
+        saves_data = true;
         continue;
       }
-      Warn(absl::StrCat(mount.source, " of ", job.name,
-                        " is not backed up, because it is a host path or has a driver"));
+      gap = absl::StrCat(mount.source, " of ", job.name,
+                         " is not backed up, because it is a host path or has a driver");
+      Warn(gap);
     }
+    if (!saves_data && !gap.empty()) {
+      result_.refusal = gap + "; mount a plain named volume, or remove x-stele.backup";
+    }
+    Strings lacking;
     for (const auto& [name, stored] : state_.hosts) {
-      if (!stored.host || stored.host->makes_backups) continue;
-      return Warn(absl::StrCat(job.name, " is not backed up if it runs on ", name,
-                               ", whose agent lacks --backup-url"));
+      if (stored.host && !stored.host->makes_backups) lacking.push_back(name);
     }
+    if (lacking.empty()) return;
+    if (lacking.size() == state_.hosts.size() && HostWithOldAgent(state_).empty()) {
+      result_.refusal =
+          absl::StrCat("no host can back up ", job.name,
+                       "; start the agents with --backup-url, or remove x-stele.backup");
+    }
+    Warn(absl::StrCat(job.name, " is not backed up if it runs on ", lacking.front(),
+                      ", whose agent lacks --backup-url"));
   }
 
   void WarnOfDroppedAnonymousVolumes(const JobRequest& job) {

@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "src/fleet/compose/network_keys.h"
 #include "src/fleet/compose/service_keys.h"
@@ -61,11 +62,12 @@ class DependencyReader {
   void Add(const Setting& where, JobRequest& job, const Dependency& dependency) {
     const auto other = indexes_.find(dependency.job);
     if (other == indexes_.end()) {
-      return where.Warn("ignored: there is no active service " + Quoted(dependency.job));
+      return where.Error(absl::StrCat("there is no active service ", Quoted(dependency.job),
+                                      "; add it, activate its profile, or remove the dependency"));
     }
     if (std::ranges::contains(job.spec.after, dependency.job, &Dependency::job)) return;
     if (Awaits(dependency.job, job.name)) {
-      return where.Warn("ignored: the services would wait for each other");
+      return where.Error("the services would wait for each other; remove one of the dependencies");
     }
     if (dependency.condition == Dependency::Condition::kCompleted) RunOnce(where, other->second);
     job.spec.after.push_back(dependency);

@@ -54,8 +54,8 @@ class Installer {
       DropForbiddenLogging(job);
     }
     ReviewData(file_, state_, result_);
-    if (!result_.second_database.empty()) {
-      return absl::FailedPreconditionError(result_.second_database);
+    if (!result_.refusal.empty()) {
+      return absl::FailedPreconditionError(result_.refusal);
     }
     if (!prunes_ && !result_.needs_prune.empty()) {
       return absl::FailedPreconditionError(result_.needs_prune);
@@ -355,6 +355,9 @@ absl::StatusOr<Installation> InstallPlainly(const ComposeFile& file, const Fleet
     spec.options.log_options.clear();
     spec.networks.clear();
     spec.has_templates = false;
+    const bool needs_order = std::ranges::any_of(job.spec.after, [](const Dependency& each) {
+      return each.condition != Dependency::Condition::kStarted;
+    });
     job.spec.after.clear();
     job.kind.reset();
     for (Port& port : spec.ports) port.local = port.unpublished = false;
@@ -367,7 +370,7 @@ absl::StatusOr<Installation> InstallPlainly(const ComposeFile& file, const Fleet
           shares_volume || users.emplace(mount.source, job.name).first->second != job.name;
     }
     const Job* before = JobNamed(state, job.name);
-    if (shares_volume || FormatOf(job.spec) > 1 ||
+    if (needs_order || shares_volume || FormatOf(job.spec) > 1 ||
         (before != nullptr && !ContainerOf(*before).project.empty())) {
       return absl::FailedPreconditionError(absl::StrCat(job.name, " cannot be deployed: ", cause));
     }

@@ -16,9 +16,9 @@ struct Installation {
   std::vector<JobRequest> jobs;  // in the order of the file
   Strings orphans = {};          // the project's jobs whose service is no longer in the file
   Strings warnings = {};
-  Strings new_volumes = {};          // no host is known to have them
-  std::string needs_prune = {};      // why the jobs cannot run beside the orphans
-  std::string second_database = {};  // why one of the jobs would damage data
+  Strings new_volumes = {};      // no host is known to have them
+  std::string needs_prune = {};  // why the jobs cannot run beside the orphans
+  std::string refusal = {};      // why one of the jobs would damage data, or get no backup
 };
 
 using JobFilter = std::function<bool(const std::string& job)>;

@@ -107,8 +107,8 @@ void ResolveVolume(const Project& project, Mount& mount) {
   if (mount.external) {
     mount.volume = name.empty() ? mount.source : name;
   } else if (HasTemplates(name)) {
-    keys["name"].Warn(
-        "the template is ignored; for a volume for each replica, set "
+    keys["name"].Error(
+        "remove the template; for a volume for each replica, set "
         "deploy.placement.max_replicas_per_node to 1");
   } else if (!name.empty()) {
     mount.volume = ProjectVolumeName("", name);

@@ -35,7 +35,7 @@ std::optional<Strings> ReadCommand(const Setting& setting) {
         "no shell runs this, so ; & | < > are plain arguments; for a shell, use sh -c '...'");
   }
   if (line->find("\xc2\xa0") != std::string::npos) {
-    setting.Warn("has a no-break space, which does not separate words");
+    setting.Error("has a no-break space, which does not separate words; type a space, or a list");
   }
   return split->words;
 }
@@ -104,6 +104,8 @@ StringMap ReadEnvironment(Section& service, Report& report) {
   for (const auto& [name, value] : service["environment"].Pairs()) {
     if (value) {
       values[name] = *value;
+    } else if (name.contains('=')) {
+      service["environment"].Error("a name has `=`; write NAME: VALUE, or a list of NAME=VALUE");
     } else if (variables.contains(name)) {
       values[name] = variables.at(name);
     } else {

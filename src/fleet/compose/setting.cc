@@ -79,7 +79,9 @@ void Setting::Warn(const std::string& message) const {
 
 Setting Setting::Child(const Node& child) const {
   const char* dot = path_.empty() || child.key.empty() ? "" : ".";
-  return {child, absl::StrCat(path_, dot, child.key.substr(0, kMaxKeyShown)), *sources_, *report_};
+  // A key with `=` is a mistyped NAME=VALUE.
+  const size_t shown = std::min<size_t>(kMaxKeyShown, child.key.find('='));
+  return {child, absl::StrCat(path_, dot, child.key.substr(0, shown)), *sources_, *report_};
 }
 
 std::optional<std::string> Setting::Text() const {
@@ -183,7 +185,7 @@ Section::~Section() {
       entry.Error(nearest.empty() ? "unknown key; check its indentation, or remove it"
                                   : absl::StrCat("unknown key; did you mean ", nearest, "?"));
     } else if (nearest.starts_with("x-")) {
-      entry.Warn(absl::StrCat("ignored; did you mean ", nearest, "?"));
+      entry.Error(absl::StrCat("did you mean ", nearest, "? If not, rename this key"));
     } else if (key == "x-stele") {
       entry.Error("belongs directly under a service");
     }

@@ -94,7 +94,7 @@ void CheckTexts(const ContainerSpec& spec, Rules& rules) {
   for (const auto& [name, value] : spec.environment) {
     rules.Text("environment", Strings{name, value});
     rules.Require(!name.empty() && name.find('=') == std::string::npos, "environment variable ",
-                  Quoted(name), " needs a name without `=`");
+                  Quoted(name.substr(0, name.find('='))), " needs a name without `=`");
   }
   for (const auto& [name, value] : spec.labels) {
     rules.Text("label", Strings{name, value});

@@ -232,19 +232,30 @@ services:
   My.App:
     image: a
     build: .
-    depends_on: [db]
     devices: []
-    command: "a &&\u00a0b"
-    x-steel: {}
+    command: "a && b"
     x-other: 1
 )");
   EXPECT_EQ(file.jobs[0].name, "my-app");
   EXPECT_TRUE(file.unbuilt.at("my-app")) << "`apply` warns of it";
-  EXPECT_THAT(
-      file.warnings,
-      ElementsAre(HasSubstr(":1: version: ignored"), HasSubstr("are \"my-app\""),
-                  HasSubstr(":6: services.My.App.depends_on: ignored"), HasSubstr("no-break space"),
-                  HasSubstr("no shell runs this"), HasSubstr("did you mean x-stele?")));
+  EXPECT_THAT(file.warnings,
+              ElementsAre(HasSubstr(":1: version: ignored"), HasSubstr("are \"my-app\""),
+                          HasSubstr("no shell runs this")));
+}
+
+TEST_F(ComposeTest, WhatWouldBeLostIsAnError) {
+  const StringMap cases = {
+      {"depends_on: [db]", "no active service \"db\""},
+      {"depends_on: [b]\n  b: {image: a, depends_on: [web]}", "would wait for each other"},
+      {"command: \"a\\u00a0b\"", "no-break space"},
+      {"x-steel: {}", "did you mean x-stele?"},
+      {"volumes: [v:/v]\nvolumes: {v: {name: 'v{{.Task.Slot}}'}}", "remove the template"},
+  };
+  for (const auto& [keys, expected] : cases) {
+    EXPECT_THAT(Errors(absl::StrCat(kWeb, "    ", keys)), ElementsAre(HasSubstr(expected)));
+  }
+  options_.profiles = {"typo"};
+  EXPECT_THAT(Errors(kWeb), ElementsAre(HasSubstr("no service has the profile \"typo\"")));
 }
 
 TEST_F(ComposeTest, BuildIsReadOnlyWhenItIsUsed) {

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 
 #include "src/fleet/model/deployment.h"
+#include "src/fleet/model/json_record.h"
 #include "src/fleet/model/records.h"
 #include "tests/fleet/compose/compose_case.h"
 
@@ -213,6 +214,20 @@ TEST_F(InstallationTest, TheDirectoryOfTheFilesDoesNotChangeTheJobs) {
   EXPECT_EQ(Install(*ReadCompose(options_), state_)->jobs, first.jobs);
 }
 
+TEST_F(InstallationTest, ABackupThatCannotHappenIsRefused) {
+  const auto refusal = [this](const std::string& mounts) {
+    return Refusal("shop",
+                   absl::StrCat(kWeb, "    x-stele: {backup: {keep: 7d}}\n    volumes: ", mounts));
+  };
+  EXPECT_THAT(refusal("[/srv/a:/a]"), HasSubstr("mount a plain named volume"));
+  EXPECT_EQ(refusal("[/srv/a:/a, v:/v]"), "");
+  Host& host = state_.hosts["h1"].host.emplace(Host{.name = "h1", .address = "10.0.0.1"});
+  host.reads_format = kRecordFormat;
+  EXPECT_THAT(refusal("[v:/v]"), HasSubstr("--backup-url"));
+  host.makes_backups = true;
+  EXPECT_EQ(refusal("[v:/v]"), "");
+}
+
 TEST_F(InstallationTest, AMissingNetworkIsAWarning) {
   state_.hosts["h1"].host =
       Host{.name = "h1", .address = "10.0.0.1", .network_problem = "it is off"};
@@ -227,6 +242,9 @@ TEST_F(InstallationTest, OldAgentsGetWhatTheyCanRunAndNothingElse) {
        {"    shm_size: 1m", "    volumes: [v:/v]\n  b: {image: a, volumes: [v:/v]}"}) {
     EXPECT_FALSE(InstallPlainly(Accepted(absl::StrCat(kWeb, keys)), state_, "why").ok()) << keys;
   }
+  const std::string ordered =
+      absl::StrCat(kWeb, "  b: {image: a, depends_on: {web: {condition: service_healthy}}}");
+  EXPECT_FALSE(InstallPlainly(Accepted(ordered), state_, "why").ok());
   Apply("shop");
   EXPECT_FALSE(InstallPlainly(Accepted(kShop), state_, "why").ok());
 }

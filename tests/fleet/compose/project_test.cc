@@ -103,7 +103,7 @@ TEST_F(ProjectTest, AMigrationRunsOnceAndIsNeverRolledBack) {
       db: {condition: service_healthy, restart: true}
       optional: {condition: service_started, required: false}
   migrate: {image: a, depends_on: [db]}
-  db: {image: a, depends_on: [web]}
+  db: {image: a}
 )");
   EXPECT_THAT(file.jobs[0].spec.after,
               ElementsAre(Dependency{"migrate", Dependency::Condition::kCompleted},
@@ -111,7 +111,7 @@ TEST_F(ProjectTest, AMigrationRunsOnceAndIsNeverRolledBack) {
   EXPECT_EQ(file.jobs[1].spec.container.restart.condition, RestartPolicy::Condition::kNever);
   EXPECT_EQ(file.jobs[1].spec.update.on_failure, UpdatePolicy::OnFailure::kPause);
   EXPECT_THAT(file.jobs[2].spec.after, IsEmpty());
-  EXPECT_THAT(file.warnings, ElementsAre(HasSubstr("would wait for each other")));
+  EXPECT_THAT(file.warnings, IsEmpty());
 }
 
 TEST_F(ProjectTest, ARelativePathIsSentAndIsAVolumeIfAnyServiceWritesIt) {

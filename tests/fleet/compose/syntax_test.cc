@@ -39,17 +39,13 @@ TEST(ComposeVariablesTest, SubstitutesEveryForm) {
   }
 }
 
-TEST(ComposeVariablesTest, WarnsOfAnUnsetVariable) {
-  Report report;
-  EXPECT_EQ(Substituted("a$UNSET.b", report), "a.b");
-  EXPECT_THAT(report.warnings(), ElementsAre(HasSubstr("f:3: variable \"UNSET\" is not set")));
-}
-
 TEST(ComposeVariablesTest, ReportsErrors) {
   std::string deep;
   for (int i = 0; i < 100'000; ++i) deep += "${A:-";
   const StringMap cases = {
       {"${EMPTY:?give $SET}", "\"EMPTY\" is required: give v"},
+      {"${UNSET}", "f:3: variable \"UNSET\" is not set"},
+      {"a$UNSET.b", "f:3: a $NAME names a variable that is not set"},
       {"${UNSET?}", "\"UNSET\" is required: set it"},
       {"${SET/a/b}", "invalid substitution"},
       {"${}", "invalid substitution"},
