@@ -260,8 +260,9 @@ Snapshot::Kind KindToRestore(const RestoreFlags& flags, const Strings& words) {
   return flags.number == 0 || has_project ? Snapshot::Kind::kDump : Snapshot::Kind::kFiles;
 }
 
-void WarnOfVolumesNotRestored(const FleetState& state, const Strings& words,
-                              const std::vector<Volume>& copies) {
+// The volumes of the projects in `words`, and those inside the replaced ones, that get no backup.
+Strings VolumesNotRestored(const FleetState& state, const Strings& words,
+                           const std::vector<Volume>& copies) {
   std::vector<Volume> replaced;
   for (const Volume& copy : copies) {
     std::ranges::copy(RivalsOf(state, copy), std::back_inserter(replaced));
@@ -270,16 +271,16 @@ void WarnOfVolumesNotRestored(const FleetState& state, const Strings& words,
   for (const Volume& copy : replaced) {
     std::ranges::copy(InnerVolumesOf(state, copy), std::back_inserter(inner));
   }
+  Strings left;
   for (const auto& [name, stored] : state.volumes) {
     const Volume& volume = stored.volume;
     if (IsActive(volume) &&
         (IsAmong(volume.project, words) || std::ranges::contains(inner, volume)) &&
         !std::ranges::contains(replaced, volume)) {
-      cli::Warn(
-          Printable(absl::StrCat(volume.name, " on ", volume.host,
-                                 " is in none of the chosen backups, and keeps its present data")));
+      left.push_back(absl::StrCat(volume.name, " on ", volume.host));
     }
   }
+  return left;
 }
 
 absl::Status RunRestore(const RestoreFlags& flags, cli::Session& session, const FleetState& state,
@@ -325,7 +326,17 @@ absl::Status RunRestore(const RestoreFlags& flags, cli::Session& session, const 
     list.emplace_back(CopyJson(copy, "restored"))
         .update({{"backup", snapshot.number}, {"time", ToJson(snapshot.time)}});
   }
-  WarnOfVolumesNotRestored(state, flags.into.empty() ? words : Strings(), all);
+  const Strings left = VolumesNotRestored(state, flags.into.empty() ? words : Strings(), all);
+  const Strings inner = VolumesNotRestored(state, {}, all);
+  if (left != inner) {
+    Strings names;
+    for (const Snapshot& each : chosen)
+      names.push_back(cli::AsArgument(VolumeIdentity(each.label)));
+    return CommandError(absl::StrCat(
+        "nothing was changed, because none of the chosen backups has ", absl::StrJoin(left, ", "),
+        "; to restore only the others, name them in place of the project: ",
+        absl::StrJoin(names, " ")));
+  }
   absl::Status status;
   for (const auto& [host, work] : by_host) {
     status.Update(CheckReplacement(state, work.second, flags.is_confirmed));
@@ -337,7 +348,12 @@ absl::Status RunRestore(const RestoreFlags& flags, cli::Session& session, const 
   if (status.ok()) status = tickets.Commit(all, "a restore");
   if (!status.ok()) return status;
   cli::PrintResult(report, {{"volumes", list}});
-  return AwaitCopies(session, all);
+  STELE_TRY(AwaitCopies(session, all));
+  if (inner.empty()) return absl::OkStatus();
+  return CommandError(
+      absl::StrCat("the backup lacks what is mounted inside the restored volumes, so ",
+                   absl::StrJoin(inner, ", "),
+                   " keeps its present data; `stele fleet volumes backups` lists other backups"));
 }
 
 absl::Status RunDump(const BackupChoice& flags, cli::Session& session, const FleetState& state,

@@ -23,8 +23,10 @@ namespace {
 struct MoveFlags {
   std::string from;
   std::string to;
+  const cli::FlagSet* set = nullptr;
 
   void Register(cli::FlagSet& flags) {
+    set = &flags;
     flags.Add("to", &to, "The host that gets the volume");
     flags.Add("from", &from, "The host of the copy that is meant");
     flags.Add("host", &from, "The same as --from");
@@ -87,6 +89,10 @@ absl::Status MoveCopies(cli::Session& session, const FleetState& state, std::vec
 
 absl::Status RunMove(const MoveFlags& flags, cli::Session& session, const FleetState& state,
                      const Strings& arguments) {
+  if (flags.set->IsGiven("from") && flags.set->IsGiven("host")) {
+    return BadArguments(
+        "--host is the same as --from; give one of them, and the new host with --to");
+  }
   if (arguments.size() != 1 || flags.to.empty()) {
     return BadArguments("give one volume and a host: move shop/data --to host2");
   }

@@ -32,7 +32,7 @@ constexpr size_t kMaxPastEvents = 10'000;
 // Makes the events of changes, and masks the secrets of the jobs that it has seen.
 class EventReader {
  public:
-  explicit EventReader(const FleetState& state) {
+  EventReader(const FleetState& state, ShownValues shown) : shown_(shown) {
     for (const auto& [name, stored] : state.jobs) {
       if (stored.job) Learn(*stored.job);
     }
@@ -54,8 +54,8 @@ class EventReader {
   }
 
   void Mask(Event& event) {
-    event.text =
-        (event.kind == "project" ? by_project_[event.name] : by_job_[event.job]).Masked(event.text);
+    event.text = (event.kind == "project" ? by_project_[event.name] : by_job_[event.job])
+                     .Masked(event.text, shown_);
   }
 
  private:
@@ -64,6 +64,7 @@ class EventReader {
     by_project_[job.current.spec.container.project].Add(job);
   }
 
+  const ShownValues shown_;
   std::map<std::string, JobSecrets> by_job_;
   std::map<std::string, JobSecrets> by_project_;
 };
@@ -143,6 +144,8 @@ class EventsCommand {
     flags.Add("since", &since_, "Start at this time, such as 10m or yesterday");
     flags.Add("follow", &follows_, "Keep printing new events");
     flags.Shorthand('f');
+    flags.Add("show-secrets", &shows_secrets_,
+              "Print values and the output of checks in messages, also in a pipe");
   }
 
   absl::Status Run(const cli::Session& /*session*/, const client::Caller& caller,
@@ -155,7 +158,7 @@ class EventsCommand {
     }
     STELE_TRY_ASSIGN(const ReadableFleet fleet, ReadReadableFleet(caller, kRoot));
     if (!fleet.is_whole()) cli::WriteText(stderr, cli::kOnlyReadableNote);
-    EventReader reader(fleet.state);
+    EventReader reader(fleet.state, ShownValuesFor(shows_secrets_));
     const EventQuery query = {*since, std::bind_front(&EventsCommand::IsWanted, this),
                               kMaxPastEvents};
     const absl::StatusOr<PastEvents> past = ReadPastEvents(caller, fleet.ranges, query, reader);
@@ -231,6 +234,7 @@ class EventsCommand {
 
   std::string since_ = "1h";
   bool follows_ = false;
+  bool shows_secrets_ = false;
   Strings jobs_;
   std::mutex mutex_;  // guards the reader and the output while events are followed
 };
@@ -239,7 +243,7 @@ class EventsCommand {
 
 absl::StatusOr<Json> EventsJson(const client::Caller& caller, const ReadableFleet& fleet,
                                 absl::Time since, const std::string& job, size_t limit) {
-  EventReader reader(fleet.state);
+  EventReader reader(fleet.state, ShownValues::kMasked);
   const auto is_wanted = [&job](const Event& event) { return job.empty() || event.job == job; };
   STELE_TRY_ASSIGN(const PastEvents past,
                    ReadPastEvents(caller, fleet.ranges, {since, is_wanted, limit}, reader));

@@ -159,7 +159,7 @@ absl::Status RunExec(ExecRequest request, cli::Session& session, const Strings& 
     return BadArguments("the command must be UTF-8 text");
   }
   STELE_TRY_ASSIGN(const FleetState state, LoadFleet(session));
-  STELE_TRY(CheckProjectOfJobs(state, {arguments[0]}, Harm::kPossible));
+  STELE_TRY(CheckProjectOfJobs(state, {arguments[0]}));
   const Assignment* chosen = ChooseInstance(state, arguments[0]);
   if (chosen == nullptr && !state.jobs.contains(arguments[0])) return NoSuchJob(arguments[0]);
   if (chosen == nullptr) {

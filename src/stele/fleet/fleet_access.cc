@@ -197,7 +197,7 @@ absl::Status Await(cli::Session& session, const WaitFlags& flags,
                                        kRoot, "; use --detach"));
     }
     if (state.revision == 0) continue;
-    MaskMessages(state);
+    MaskMessages(state, ShownValuesFor(flags.shows_secrets));
     Observation seen = {state, OverviewOf(state, absl::Now()), absl::Now()};
     std::erase_if(open, [&](Awaited& awaited) { return is_over(awaited, seen); });
     if (!open.empty()) MentionNetworkProblems(state, mentioned);

@@ -54,6 +54,7 @@ absl::StatusOr<JobChange> ChangeJob(
 struct WaitFlags {
   bool detach = false;
   absl::Duration timeout = absl::Minutes(30);
+  bool shows_secrets = false;  // only DeployFlags registers it
 
   void Register(cli::FlagSet& flags);
 };

@@ -137,9 +137,10 @@ Strings FindHiddenCode(const ImagePush& hosts, const FleetState& state, const Jo
     if (difference.ok()) {
       JudgeDifference(state, job, volume, *difference, failures);
     } else if (!files.ok() || !files->empty()) {
-      cli::Warn(Printable(
+      failures.push_back(
           absl::StrCat("cannot check whether volume ", volume.name,
-                       " hides files of the new image: ", difference.status().message())));
+                       " hides files of the new image: ", difference.status().message(),
+                       ". Apply again, or add `nocopy` to the mount if its files should stay"));
     }
   }
   return failures;

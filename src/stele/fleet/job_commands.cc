@@ -29,17 +29,16 @@ namespace {
 // None if the user may not read it: a role for one job's key is enough to change that job.
 using VisibleFleet = std::optional<FleetState>;
 
-absl::StatusOr<VisibleFleet> FleetAround(cli::Session& session, const Strings& jobs, Harm harm) {
+absl::StatusOr<VisibleFleet> FleetAround(cli::Session& session, const Strings& jobs) {
   absl::StatusOr<VisibleFleet> fleet = LoadFleetIfPermitted(session);
   if (!fleet.ok() || !*fleet) return fleet;
-  STELE_TRY(CheckProjectOfJobs(**fleet, jobs, harm));
+  STELE_TRY(CheckProjectOfJobs(**fleet, jobs));
   return fleet;
 }
 
 // For commands that need the fleet only for this check, which no other directory can fail.
-absl::Status CheckInProjectDirectory(cli::Session& session, const Strings& jobs, Harm harm) {
-  return ProjectOfWorkingDirectory().ok() ? FleetAround(session, jobs, harm).status()
-                                          : absl::OkStatus();
+absl::Status CheckInProjectDirectory(cli::Session& session, const Strings& jobs) {
+  return ProjectOfWorkingDirectory().ok() ? FleetAround(session, jobs).status() : absl::OkStatus();
 }
 
 absl::Status ChangeAndAwait(
@@ -138,11 +137,12 @@ cli::Runner PrepareFleetRun(cli::FlagSet& flags) {
   deploy->RegisterValues(flags);
   return [run, deploy, &flags](cli::Session& session, const Strings& arguments) {
     if (flags.arguments_before_dash().value_or(arguments.size()) > 1) {
-      return BadArguments(absl::StrCat("unexpected argument ", Quoted(arguments[1]),
-                                       "; give the image with --image, and a command after --"));
+      return BadArguments(
+          "give only the job's name before --; give the image with --image, and a command after "
+          "--");
     }
-    STELE_TRY_ASSIGN(JobRequest request, run->RequestOf(arguments));
-    absl::StatusOr<VisibleFleet> fleet = FleetAround(session, {request.name}, Harm::kPossible);
+    STELE_TRY_ASSIGN(JobRequest request, run->RequestOf(flags, arguments));
+    absl::StatusOr<VisibleFleet> fleet = FleetAround(session, {request.name});
     // A host that has just started would get no instance.
     for (cli::Poll poll(absl::Milliseconds(200), absl::Seconds(10));
          fleet.ok() && *fleet && IsNetworkStarting(**fleet) && poll.Wait();) {
@@ -151,6 +151,12 @@ cli::Runner PrepareFleetRun(cli::FlagSet& flags) {
     if (!fleet.ok()) return fleet.status();
     const Job* replaced = *fleet ? JobNamed(**fleet, request.name) : nullptr;
     if (replaced != nullptr && !replaced->current.spec.container.project.empty()) {
+      if (request.duration) {
+        return cli::Failure(cli::kExitError,
+                            absl::StrCat("--for would end the service ", request.name,
+                                         " of project ", replaced->current.spec.container.project,
+                                         "; give the new job another name"));
+      }
       if (const absl::Status fit = CheckReplacesService(*replaced, request.spec.container);
           !fit.ok()) {
         return cli::Failure(cli::kExitError, Printable(std::string(fit.message())));
@@ -176,8 +182,7 @@ cli::Runner PrepareFleetScale(cli::FlagSet& flags) {
     if (arguments.size() != 2) return BadArguments("give a job and a count: scale web 8");
     STELE_TRY_ASSIGN(const auto count, ParseCount(arguments[1]));
     STELE_TRY_ASSIGN(const auto span, ParseFor(*duration));
-    const Harm harm = count == 0 ? Harm::kPossible : Harm::kNone;
-    STELE_TRY(CheckInProjectDirectory(session, {arguments[0]}, harm));
+    STELE_TRY(CheckInProjectDirectory(session, {arguments[0]}));
     return EditJob(session, arguments[0], {*wait},
                    [&](const Job& job) { return Scale(job, count, span, absl::Now()); });
   };
@@ -208,7 +213,7 @@ cli::Runner PrepareFleetRestart(cli::FlagSet& flags) {
   wait->Register(flags);
   return [wait](cli::Session& session, const Strings& arguments) {
     if (arguments.size() != 1) return BadArguments("give the name of one job");
-    STELE_TRY_ASSIGN(const VisibleFleet fleet, FleetAround(session, arguments, Harm::kNone));
+    STELE_TRY_ASSIGN(const VisibleFleet fleet, FleetAround(session, arguments));
     return EditJob(session, arguments[0], {*wait},
                    [&](const Job& job) { return Restarted(fleet, job); });
   };
@@ -236,23 +241,26 @@ absl::Status WithdrawWaitingVersions(cli::Session& session, const FleetState& st
   return absl::OkStatus();
 }
 
-void WarnOfRollback(const FleetState& state, const std::string& name) {
+absl::Status ReviewJobRollback(const FleetState& state, const std::string& name) {
   const Job* job = JobNamed(state, name);
-  if (job == nullptr || !job->previous) return;
+  if (job == nullptr || !job->previous) return absl::OkStatus();
   const std::string& project = job->current.spec.container.project;
   const std::string advice =
       project.empty() ? ""
                       : "; `stele fleet rollback -p " + cli::AsArgument(project) + "` avoids that";
-  if (job->previous->kind == JobKind::kTask) {
-    cli::Warn(absl::StrCat("the former version of the task ", name, " runs again", advice));
-  }
   for (const auto& [other, stored] : state.jobs) {
     if (other != name && stored.job &&
         SharesIngress(job->previous->spec, stored.job->current.spec)) {
-      cli::Warn(
-          absl::StrCat(name, " claims a domain or a port again that ", other, " has", advice));
+      return cli::Failure(cli::kExitError,
+                          absl::StrCat("nothing has changed, because ", other,
+                                       " now has a domain or a port of the former version of ",
+                                       name, "; remove it there first", advice));
     }
   }
+  if (job->previous->kind == JobKind::kTask) {
+    cli::Warn(absl::StrCat("the former version of the task ", name, " runs again", advice));
+  }
+  return absl::OkStatus();
 }
 
 absl::Status RollBackJob(cli::Session& session, const VisibleFleet& fleet, const std::string& name,
@@ -260,14 +268,16 @@ absl::Status RollBackJob(cli::Session& session, const VisibleFleet& fleet, const
   if (fleet) {
     STELE_TRY_ASSIGN(const bool is_back, WithdrawFromRelease(session, *fleet, name, flags.dry_run));
     if (is_back) return EditJob(session, name, flags, [](const Job& job) { return job; });
-    WarnOfRollback(*fleet, name);
+    STELE_TRY(ReviewJobRollback(*fleet, name));
     if (!flags.dry_run) STELE_TRY(WithdrawWaitingVersions(session, *fleet, name));
-  } else {
-    cli::Warn(
-        "you may not read the other jobs, so updates that wait for this one are not withdrawn");
   }
-  return EditJob(session, name, flags,
-                 [](const Job& job) { return RollBack(job, "rolled back by command"); });
+  return EditJob(session, name, flags, [&](const Job& job) -> absl::StatusOr<Job> {
+    // The updates that wait for a migration must be found and withdrawn.
+    if (!fleet && job.current.kind == JobKind::kTask) {
+      return NameGrants(session, MayNotReadFleet(), {GrantToReadFleet()});
+    }
+    return RollBack(job, "rolled back by command");
+  });
 }
 
 cli::Runner PrepareFleetRollback(cli::FlagSet& flags) {
@@ -287,7 +297,7 @@ cli::Runner PrepareFleetRollback(cli::FlagSet& flags) {
       return name.ok() ? RollBackProject(session, *name, *deploy)
                        : BadArguments(name.status().message());
     }
-    const absl::StatusOr<VisibleFleet> fleet = FleetAround(session, arguments, Harm::kPossible);
+    const absl::StatusOr<VisibleFleet> fleet = FleetAround(session, arguments);
     return fleet.ok() ? RollBackJob(session, *fleet, arguments[0], *deploy) : fleet.status();
   };
 }
@@ -297,7 +307,7 @@ cli::Runner PrepareFleetStop(cli::FlagSet& flags) {
   wait->Register(flags);
   return [wait](cli::Session& session, const Strings& arguments) {
     if (arguments.empty()) return BadArguments("give the names of the jobs to stop");
-    STELE_TRY(CheckInProjectDirectory(session, arguments, Harm::kPossible));
+    STELE_TRY(CheckInProjectDirectory(session, arguments));
     Strings keys;
     for (const std::string& name : arguments) {
       const std::string& key = keys.emplace_back(JobKey(name));

@@ -18,7 +18,6 @@
 #include "src/stele/fleet/logs_command.h"
 #include "src/stele/fleet/reachability.h"
 #include "src/stele/fleet/volume_transfer.h"
-#include "src/stele/history/change_printer.h"
 
 namespace stele::fleet {
 namespace {
@@ -56,7 +55,7 @@ Strings ChangedFields(const JobSpec& before, const JobSpec& after) {
 }
 
 // What only the running containers show.
-void WarnOfRunningJob(const FleetState& state, const Job& job) {
+void WarnOfRunningJob(const FleetState& state, const Job& job, ShownValues shown) {
   const ContainerSpec& spec = job.current.spec.container;
   for (const auto& [name, stored] : state.volumes) {
     if (IsActive(stored.volume) && Mounts(job.name, spec, stored.volume)) {
@@ -75,21 +74,23 @@ void WarnOfRunningJob(const FleetState& state, const Job& job) {
     }
     if (each.status->message == closed) return cli::Warn(job.name + ": so far, " + closed);
     if (each.status->failures > 0 && each.status->restarts > 0) {
-      return cli::Warn(
-          Printable(absl::StrCat(name.first, " runs, but has just been restarted: ",
-                                 JobSecrets::OfJob(state, job.name).Masked(each.status->message),
-                                 "; see `stele fleet logs ", job.name, "`")));
+      return cli::Warn(Printable(
+          absl::StrCat(name.first, " runs, but has just been restarted: ",
+                       JobSecrets::OfJob(state, job.name).Masked(each.status->message, shown),
+                       "; see `stele fleet logs ", job.name, "`")));
     }
   }
 }
 
-void WarnOfCrashes(const FleetState& state, const std::string& job) {
+absl::Status CheckNoCrashes(const FleetState& state, const std::string& job) {
   for (const auto& [name, each] : state.instances) {
     if (each.status && each.status->crashes >= kRepeatedCrashes &&
         JobOfInstance(name.first) == job) {
-      return cli::Warn(absl::StrCat(job, " keeps crashing; see `stele fleet logs ", job, "`"));
+      return cli::Failure(cli::kExitError,
+                          absl::StrCat(job, " keeps crashing; see `stele fleet logs ", job, "`"));
     }
   }
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -100,8 +101,8 @@ void DeployFlags::Register(cli::FlagSet& flags) {
 }
 
 void DeployFlags::RegisterValues(cli::FlagSet& flags) {
-  flags.Add("show-secrets", &shows_secrets,
-            "With -w json: print the values in the spec, also in a pipe");
+  flags.Add("show-secrets", &wait.shows_secrets,
+            "Print the spec's values (-w json) and a failure's output, also in a pipe");
   flags.Add("no-values", &hides_values,
             "With -w json: mask all variables, commands and labels in the spec");
 }
@@ -116,10 +117,8 @@ void PrintChange(const JobChange& change, const DeployFlags& flags) {
   const char* result = !change.before ? "created" : *change.before == job ? "unchanged" : "updated";
   const Strings fields =
       change.before ? ChangedFields(change.before->current.spec, job.current.spec) : Strings();
-  const bool hides = flags.hides_values || !history::IsPersonLooking(flags.shows_secrets);
-  const ShownValues shown = hides                 ? ShownValues::kNone
-                            : flags.shows_secrets ? ShownValues::kAll
-                                                  : ShownValues::kMasked;
+  const ShownValues shown =
+      flags.hides_values ? ShownValues::kNone : ShownValuesFor(flags.wait.shows_secrets);
   cli::PrintResult(absl::StrCat(job.name, " ", result, ": version ", job.current.number, ", ",
                                 CountText(job), fields.empty() ? "" : "; changed ",
                                 absl::StrJoin(fields, ", "), flags.dry_run ? " (dry run)\n" : "\n"),
@@ -148,8 +147,10 @@ absl::Status ConcludeJobs(cli::Session& session, const WaitFlags& flags, absl::S
   const absl::StatusOr<FleetState> state = LoadFleet(session);
   if (awaited.ok()) {
     for (const JobChange& change : changes) {
-      if (state.ok() && change.before != change.after) WarnOfRunningJob(*state, change.after);
-      if (state.ok() && change.before == change.after) WarnOfCrashes(*state, change.after.name);
+      if (state.ok() && change.before != change.after)
+        WarnOfRunningJob(*state, change.after, ShownValuesFor(flags.shows_secrets));
+      if (state.ok() && change.before == change.after)
+        awaited.Update(CheckNoCrashes(*state, change.after.name));
       const Job& job = change.after;
       if (!job.global && CountAt(job, absl::Now()) == 0 && !job.current.spec.domains.empty()) {
         cli::Warn(absl::StrCat(
@@ -157,7 +158,7 @@ absl::Status ConcludeJobs(cli::Session& session, const WaitFlags& flags, absl::S
             cli::AsArgument(job.name), " 1`"));
       }
     }
-    if (on_network.empty()) return awaited;
+    if (on_network.empty() || !awaited.ok()) return awaited;
     absl::Status reachable =
         state.ok() ? CheckReachable(session, *state, on_network) : state.status();
     // Such a job has not asked for the network, and its published ports work without it.
@@ -171,7 +172,8 @@ absl::Status ConcludeJobs(cli::Session& session, const WaitFlags& flags, absl::S
     });
   }
   if (!state.ok()) return awaited;
-  for (const JobChange& change : changes) PrintFailedOutput(session, *state, change.after);
+  for (const JobChange& change : changes)
+    PrintFailedOutput(session, *state, change.after, flags.shows_secrets);
   WarnOfNetwork(*state, on_network);
   return awaited;
 }

@@ -12,7 +12,6 @@ namespace stele::fleet {
 struct DeployFlags {
   WaitFlags wait;
   bool dry_run = false;
-  bool shows_secrets = false;
   bool hides_values = false;
 
   void Register(cli::FlagSet& flags);

@@ -9,6 +9,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "src/stele/history/change_printer.h"
 #include "src/stele/values/secrets.h"
 
 namespace stele::fleet {
@@ -57,7 +58,21 @@ std::string HiddenPart(const std::string& line, const std::string& masked) {
   return start + tail < line.size() ? line.substr(start, line.size() - start - tail) : "";
 }
 
+// The agents end a message with a program's output.
+std::string WithoutOutput(std::string text) {
+  for (const char* cause : {"exit code ", "the dump failed"}) {
+    const size_t colon = text.find(": ", text.find(cause));
+    if (colon != std::string::npos) text = text.substr(0, colon + 2) + values::kMask;
+  }
+  return text;
+}
+
 }  // namespace
+
+ShownValues ShownValuesFor(bool shows_secrets) {
+  if (shows_secrets) return ShownValues::kAll;
+  return history::IsPersonLooking(false) ? ShownValues::kMasked : ShownValues::kNone;
+}
 
 JobSpec ShownSpec(JobSpec spec, ShownValues shown) {
   for (FileSet& set : spec.container.files) {
@@ -68,22 +83,26 @@ JobSpec ShownSpec(JobSpec spec, ShownValues shown) {
   JobSecrets secrets;
   secrets.Add({"", {.spec = spec}});
   VisitValues(spec, [&](std::string& value, const std::string& masked) {
-    value = shown == ShownValues::kNone ? values::kMask : secrets.Masked(masked);
+    value = shown == ShownValues::kNone ? values::kMask : secrets.Masked(masked, shown);
   });
   return spec;
 }
 
 void JobSecrets::AddSpec(const std::string& job, JobSpec spec) {
-  const std::string& image = spec.container.image;
+  const auto is_searched = [&](const std::string& value) {
+    // A mask in place of a name that everybody knows would give the password away.
+    const bool is_public =
+        absl::StrContains(job, value) || absl::StrContains(spec.container.image, value);
+    return value.size() >= kShortestSearched && !is_public;
+  };
   VisitValues(spec, [&](std::string& value, const std::string& masked) {
     const Strings lines = absl::StrSplit(value, '\n');
     Strings masked_lines = absl::StrSplit(masked, '\n');
     masked_lines.resize(lines.size(), values::kMask);
     for (size_t i = 0; i < lines.size(); ++i) {
-      std::string secret = HiddenPart(lines[i], masked_lines[i]);
-      // A mask in place of a name that everybody knows would give the password away.
-      const bool is_public = absl::StrContains(job, secret) || absl::StrContains(image, secret);
-      if (secret.size() >= kShortestSearched && !is_public) values_.insert(std::move(secret));
+      const std::string secret = HiddenPart(lines[i], masked_lines[i]);
+      if (is_searched(secret)) secrets_.insert(secret);
+      if (is_searched(lines[i])) values_.insert(lines[i]);
     }
   });
 }
@@ -118,18 +137,21 @@ JobSecrets JobSecrets::OfProject(const FleetState& state, const std::string& pro
   return secrets;
 }
 
-std::string JobSecrets::Masked(const std::string& text) const {
+std::string JobSecrets::Masked(const std::string& text, ShownValues shown) const {
+  if (shown == ShownValues::kAll) return text;
   std::vector<std::pair<absl::string_view, absl::string_view>> replacements;
+  for (const std::string& value : secrets_) replacements.emplace_back(value, values::kMask);
+  if (shown == ShownValues::kMasked) return absl::StrReplaceAll(text, replacements);
   for (const std::string& value : values_) replacements.emplace_back(value, values::kMask);
-  return absl::StrReplaceAll(text, replacements);
+  return absl::StrReplaceAll(WithoutOutput(text), replacements);
 }
 
-void MaskMessages(FleetState& state) {
+void MaskMessages(FleetState& state, ShownValues shown) {
   std::map<std::string, JobSecrets> by_job;
   const auto mask = [&](const std::string& job, std::string& message) {
     if (message.empty()) return;
     if (!by_job.contains(job)) by_job[job] = JobSecrets::OfJob(state, job);
-    message = by_job[job].Masked(message);
+    message = by_job[job].Masked(message, shown);
   };
   for (auto& [name, instance] : state.instances) {
     if (instance.status) mask(JobOfInstance(name.first), instance.status->message);
@@ -142,7 +164,8 @@ void MaskMessages(FleetState& state) {
   }
   for (auto& [name, project] : state.projects) {
     if (!project.release || project.release->reason.empty()) continue;
-    project.release->reason = JobSecrets::OfProject(state, name).Masked(project.release->reason);
+    project.release->reason =
+        JobSecrets::OfProject(state, name).Masked(project.release->reason, shown);
   }
 }
 

@@ -1,5 +1,4 @@
-// Keeps the secrets of jobs out of what commands print. Like values/secrets.h, it goes by names and
-// shapes, and is no access control. Pure.
+// Keeps the values of jobs out of what commands print. It is no access control.
 #pragma once
 
 #include <cstdint>
@@ -12,11 +11,14 @@ namespace stele::fleet {
 
 enum class ShownValues : std::uint8_t { kMasked, kAll, kNone };
 
+// All with --show-secrets, those without the name of a secret on a terminal, and none in a log.
+ShownValues ShownValuesFor(bool shows_secrets);
+
 // The spec for the output. Its values are those of the environment, the commands, the labels and
 // the options of drivers. It never has the content of files.
 JobSpec ShownSpec(JobSpec spec, ShownValues shown);
 
-// The secret values of some jobs, for texts that may quote a container, such as the output of a
+// The values of some jobs, for texts that may quote a container, such as the output of a
 // health check.
 class JobSecrets {
  public:
@@ -25,15 +27,17 @@ class JobSecrets {
   static JobSecrets OfJob(const FleetState& state, const std::string& job);
   static JobSecrets OfProject(const FleetState& state, const std::string& project);
 
-  std::string Masked(const std::string& text) const;
+  // kNone also removes the output of a health check or a dump, which may have the content of files.
+  std::string Masked(const std::string& text, ShownValues shown) const;
 
  private:
   void AddSpec(const std::string& job, JobSpec spec);
 
+  std::set<std::string> secrets_;  // by their names
   std::set<std::string> values_;
 };
 
 // Masks the secrets in the messages of instances, jobs, releases and backups.
-void MaskMessages(FleetState& state);
+void MaskMessages(FleetState& state, ShownValues shown);
 
 }  // namespace stele::fleet

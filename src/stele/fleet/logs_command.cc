@@ -217,10 +217,13 @@ absl::Status FollowLogs(const LogReader& reader, const client::Session& ticket, 
       },
       [](const absl::Status& /*error*/) {});
   std::map<std::string, FollowedLog> logs;
-  bool has_warned = false;
   for (;; absl::SleepFor(absl::Milliseconds(500))) {
-    if (!ticket.Failure().ok() && !std::exchange(has_warned, true)) {
-      cli::Warn("the store was away; start this command again to see new instances");
+    if (!ticket.Failure().ok()) {
+      cli::WriteText(
+          stderr,
+          "Error: the store was away, so new instances would be missed; run the command again\n");
+      // A return would wait for the readers, which end only with their containers.
+      std::_Exit(cli::kExitError);
     }
     const std::lock_guard lock(mutex);
     std::vector<LogSource> sources = LogSourcesOf(state, name);
@@ -245,13 +248,14 @@ absl::StatusOr<Ticket> TakeLogTicket(cli::Session& session, const std::string& j
 }
 
 absl::Status PrintFormerLog(cli::Session& session, const FleetState& state,
-                            const std::string& instance) {
+                            const std::string& instance, int64_t tail) {
   const std::vector<LogSource> sources = FormerSourcesOf(state, instance);
   if (sources.empty()) return NoSuchJob(instance);
   STELE_TRY_ASSIGN(const Ticket ticket, TakeLogTicket(session, sources.front().job));
   for (const LogSource& source : sources) {
     int64_t lines = 0;
-    if (LogReader(session, ticket.secret).Read(source, {}, lines).ok()) return absl::OkStatus();
+    if (LogReader(session, ticket.secret).Read(source, {.tail = tail}, lines).ok())
+      return absl::OkStatus();
   }
   return cli::Failure(cli::kExitError,
                       absl::StrCat("no host that is up has the output of ", Quoted(instance),
@@ -263,9 +267,10 @@ absl::Status RunLogs(const LogsFlags& flags, cli::Session& session, const String
   if (arguments.size() != 1) return BadArguments("give the name of one job or instance");
   const std::string& name = arguments[0];
   STELE_TRY_ASSIGN(FleetState state, LoadFleet(session));
-  CheckProjectOfJobs(state, {name}, Harm::kNone).IgnoreError();
+  STELE_TRY(CheckProjectOfJobs(state, {name}));
   const std::vector<LogSource> sources = LogSourcesOf(state, name);
-  if (sources.empty() && !state.jobs.contains(name)) return PrintFormerLog(session, state, name);
+  if (sources.empty() && !state.jobs.contains(name))
+    return PrintFormerLog(session, state, name, flags.tail);
   const std::string job = sources.empty() ? name : sources.front().job;
   STELE_TRY_ASSIGN(const Ticket ticket, TakeLogTicket(session, job));
   const LogReader reader(session, ticket.secret);
@@ -286,7 +291,8 @@ cli::Runner PrepareLogs(cli::FlagSet& set) {
 
 }  // namespace
 
-void PrintFailedOutput(cli::Session& session, const FleetState& state, const Job& written) {
+void PrintFailedOutput(cli::Session& session, const FleetState& state, const Job& written,
+                       bool shows_secrets) {
   constexpr int64_t kShownLines = 20;
   if (JobNamed(state, written.name) == nullptr) return;
   const Job& job = *JobNamed(state, written.name);
@@ -298,6 +304,11 @@ void PrintFailedOutput(cli::Session& session, const FleetState& state, const Job
     if (!failed && status.failures > 0 && !status.stable) failed = source;
   }
   if (!failed) return;
+  const ShownValues shown = ShownValuesFor(shows_secrets);
+  if (shown == ShownValues::kNone) {
+    return PrintStep(
+        Printable(absl::StrCat("to see why it failed: stele fleet logs ", failed->instance)));
+  }
   const absl::StatusOr<Ticket> ticket = TakeLogTicket(session, job.name);
   if (!ticket.ok()) return;
   Strings lines;
@@ -306,10 +317,10 @@ void PrintFailedOutput(cli::Session& session, const FleetState& state, const Job
       .Read(*failed, {.tail = kShownLines, .kept = &lines}, count)
       .IgnoreError();
   if (lines.empty()) return;
-  // This goes into the log of a deployment. `stele fleet logs` prints the lines as they are.
-  const std::string masked =
-      JobSecrets::OfJob(state, job.name).Masked(values::MaskText(absl::StrJoin(lines, "\n")));
-  for (const std::string& line : Strings(absl::StrSplit(masked, '\n'))) {
+  const JobSecrets secrets = JobSecrets::OfJob(state, job.name);
+  std::string output = absl::StrJoin(lines, "\n");
+  if (shown == ShownValues::kMasked) output = secrets.Masked(values::MaskText(output), shown);
+  for (const std::string& line : Strings(absl::StrSplit(output, '\n'))) {
     PrintStep(absl::StrCat(failed->instance, " | ", Printable(line)));
   }
 }

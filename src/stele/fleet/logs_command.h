@@ -7,7 +7,9 @@
 namespace stele::fleet {
 
 // If an instance of the version that a command has written failed, prints its last lines to the
-// standard error. Prints nothing if the user may not read them.
-void PrintFailedOutput(cli::Session& session, const FleetState& state, const Job& written);
+// standard error. Prints nothing if the user may not read them. A log gets only the command that
+// shows them.
+void PrintFailedOutput(cli::Session& session, const FleetState& state, const Job& written,
+                       bool shows_secrets);
 
 }  // namespace stele::fleet

@@ -92,9 +92,12 @@ class ApplyCommand {
  public:
   void Register(cli::FlagSet& flags) {
     project_.Register(flags);
+    project_.RegisterProfiles(flags);
     flags.Add("build", &builds_, "Build the services that have `build`, and send their images");
     images_.Register(flags);
     flags.Add("prune", &prunes_, "Stop the project's jobs whose service is no longer in the file");
+    flags.Add("keep-imported", &keeps_imported_,
+              "Leave the volumes of large paths as they are, although the paths have changed");
     flags.Add("secret-key", &key_file_,
               "File with the key that encrypts secrets (or STELE_SECRET_KEY)");
     deploy_.Register(flags);
@@ -103,11 +106,11 @@ class ApplyCommand {
 
   absl::Status Run(cli::Session& session, const Strings& arguments) {
     if (!arguments.empty()) return BadArguments("give Compose files with -f");
+    STELE_TRY(project_.CheckNoOverride());
     ComposeOptions options = project_.Options();
     options.builds = builds_;
     const absl::StatusOr<ComposeFile> file = ReadCompose(options);
     if (!file.ok()) return InvalidInput(file.status());
-    project_.WarnOfOverride();
     for (const std::string& warning : file->warnings) cli::Warn(warning);
     STELE_TRY(ReadKey(options.environment));
     STELE_TRY(images_.Build(*file));
@@ -128,6 +131,7 @@ class ApplyCommand {
     if (deploy_.dry_run) return absl::OkStatus();
     const absl::Status awaited = AwaitOutcome(session);
     absl::Status concluded = ConcludeJobs(session, deploy_.wait, awaited, changes_);
+    concluded.Update(unchecked_image_);
     if (deploy_.wait.detach) return concluded;
     // Hidden code may also be why a rollout has failed.
     const absl::Status current = images_.CheckVolumes(session, changes_);
@@ -309,12 +313,16 @@ class ApplyCommand {
     }
     installation_ = *std::move(installation);
     changes_.clear();
+    unchecked_image_ = absl::OkStatus();
     request_ = {.project = file.project, .removed = prunes_ ? installation_.orphans : Strings()};
     for (size_t i = 0; i < installation_.jobs.size(); ++i) {
       JobRequest& request = installation_.jobs[i];
       STELE_TRY(PinImage(file, file.jobs[i].name, state, request));
       STELE_TRY_ASSIGN(JobChange change, ChangeOf(request, state));
-      if (!deploy_.dry_run && HasPushedImage(session, state, change.after)) {
+      const absl::StatusOr<bool> is_pushed =
+          deploy_.dry_run ? false : HasPushedImage(session, state, change.after);
+      unchecked_image_.Update(is_pushed.status());
+      if (is_pushed.value_or(false)) {
         change.after = Restart(change.after);
         request_.restarted.push_back(request.name);
       }
@@ -337,6 +345,7 @@ class ApplyCommand {
   // Sends the images and the large paths, unless the jobs could not be written afterwards.
   absl::Status Send(cli::Session& session, const ComposeFile& file, const FleetState& state) const {
     absl::Status sent = CheckMountedSources(state, file, changes_);
+    if (sent.ok() && !keeps_imported_) sent = CheckImportsAreCurrent(state, file.imports);
     if (sent.ok() && !deploy_.dry_run) {
       Strings keys = KeysOfImports(state, file.imports, changes_);
       const bool imports = !keys.empty();
@@ -405,7 +414,9 @@ class ApplyCommand {
   JobImages images_;
   bool builds_ = false;
   bool prunes_ = false;
+  bool keeps_imported_ = false;
   bool has_imported_ = false;
+  absl::Status unchecked_image_;  // it does not hold back the other changes
   std::string key_file_;
   std::optional<SecretKey> key_;
   Installation installation_;

@@ -30,6 +30,9 @@ void ProjectFlags::Register(cli::FlagSet& flags) {
             "Name of the project (default: its `name`, or its directory's)");
   flags.Shorthand('p');
   flags.Add("env-file", &options_.env_file, "Variables for substitution (default .env)");
+}
+
+void ProjectFlags::RegisterProfiles(cli::FlagSet& flags) {
   flags.Add("profile", &options_.profiles, "Also deploy the services of this profile");
 }
 
@@ -45,20 +48,23 @@ ComposeOptions ProjectFlags::Options() const {
   return options;
 }
 
-void ProjectFlags::WarnOfOverride() const {
-  if (!files_.empty() || !FilesInEnvironment(Options()).empty()) return;
+absl::Status ProjectFlags::CheckNoOverride() const {
+  if (!files_.empty() || !FilesInEnvironment(Options()).empty()) return absl::OkStatus();
   for (const char* name : {"compose.override.yaml", "compose.override.yml",
                            "docker-compose.override.yaml", "docker-compose.override.yml"}) {
     if (access(name, F_OK) != 0) continue;
-    cli::Warn(absl::StrCat(name, " is not read; to use it, give -f ", DefaultFile(), " -f ", name));
+    return cli::Failure(cli::kExitBadArguments,
+                        absl::StrCat("say whether to deploy ", name, ": give -f ", DefaultFile(),
+                                     " to leave it out, or -f ", DefaultFile(), " -f ", name));
   }
+  return absl::OkStatus();
 }
 
 absl::StatusOr<std::string> ProjectOfWorkingDirectory() {
   return ReadProjectName(ProjectFlags().Options());
 }
 
-absl::Status CheckProjectOfJobs(const FleetState& state, const Strings& jobs, Harm harm) {
+absl::Status CheckProjectOfJobs(const FleetState& state, const Strings& jobs) {
   const absl::StatusOr<std::string> project = ProjectOfWorkingDirectory();
   if (!project.ok()) return absl::OkStatus();
   const Strings own_jobs = JobsOfProject(state, *project);
@@ -74,20 +80,17 @@ absl::Status CheckProjectOfJobs(const FleetState& state, const Strings& jobs, Ha
     });
     const std::string& other = job->current.spec.container.project;
     if (own == own_jobs.end()) {
-      const absl::StatusOr<ComposeFile> file = ReadCompose(ProjectFlags().Options());
+      const absl::StatusOr<ComposeFile> file = ReadOutline(ProjectFlags().Options());
       if (other.empty() || !file.ok() || !file->services.contains(name)) continue;
     }
     const std::string text = absl::StrCat(
         "the job ", name, " is not of this directory's project ", *project, ", whose service ",
         name, own == own_jobs.end() ? " does not run" : " runs as " + *own);
-    if (harm == Harm::kPossible) {
-      return cli::Failure(
-          cli::kExitError,
-          absl::StrCat(text, ". If you do mean the job ", name,
-                       ", run the command in another directory",
-                       other.empty() ? "" : ", or with COMPOSE_PROJECT_NAME=", other));
-    }
-    cli::Warn(text);
+    return cli::Failure(
+        cli::kExitError,
+        absl::StrCat(text, ". If you do mean the job ", name,
+                     ", run the command in another directory",
+                     other.empty() ? "" : ", or with COMPOSE_PROJECT_NAME=", other));
   }
   return absl::OkStatus();
 }

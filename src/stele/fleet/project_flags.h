@@ -12,9 +12,11 @@ namespace stele::fleet {
 class ProjectFlags {
  public:
   void Register(cli::FlagSet& flags);
+  // For a command that can act on a part of the project.
+  void RegisterProfiles(cli::FlagSet& flags);
   ComposeOptions Options() const;
-  // Such a file usually has settings for development.
-  void WarnOfOverride() const;
+  // Compose would read such a file, but it usually has settings for development.
+  absl::Status CheckNoOverride() const;
 
  private:
   Strings files_;
@@ -23,11 +25,8 @@ class ProjectFlags {
 
 absl::StatusOr<std::string> ProjectOfWorkingDirectory();
 
-// Whether a command can damage data or end a service.
-enum class Harm { kNone, kPossible };
-
 // The project of the working directory may have a service with the name of one of these jobs,
-// while the job is another project's. That is an error if harm is possible, and else a warning.
-absl::Status CheckProjectOfJobs(const FleetState& state, const Strings& jobs, Harm harm);
+// while the job is another project's. That is an error.
+absl::Status CheckProjectOfJobs(const FleetState& state, const Strings& jobs);
 
 }  // namespace stele::fleet

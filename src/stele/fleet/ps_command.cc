@@ -165,8 +165,9 @@ void AddInstanceRows(const std::string& name, const JobOverview& overview,
   add(overview.unmoved, "replaced");
 }
 
-absl::Status RunPs(cli::Session& session, const Strings& names) {
-  STELE_TRY_ASSIGN(const ReadableFleet fleet, LoadReadableFleet(session, kJobsPrefix));
+absl::Status RunPs(bool shows_secrets, cli::Session& session, const Strings& names) {
+  STELE_TRY_ASSIGN(const ReadableFleet fleet,
+                   LoadReadableFleet(session, kJobsPrefix, shows_secrets));
   const absl::Time now = absl::Now();
   const std::map<std::string, JobOverview> overviews = ListedJobs(fleet, now);
   for (const std::string& name : names) {
@@ -189,6 +190,15 @@ absl::Status RunPs(cli::Session& session, const Strings& names) {
     cli::Session::Write("\n" + text::Columns(instances));
   }
   return printed;
+}
+
+cli::Runner PreparePs(cli::FlagSet& flags) {
+  auto shows_secrets = std::make_shared<bool>();
+  flags.Add("show-secrets", shows_secrets.get(),
+            "Print values and the output of checks in messages, also in a pipe");
+  return [shows_secrets](cli::Session& session, const Strings& names) {
+    return RunPs(*shows_secrets, session, names);
+  };
 }
 
 }  // namespace
@@ -230,8 +240,7 @@ Json ReleasesJson(const ReadableFleet& fleet) {
 }
 
 std::vector<cli::Command> PsCommands() {
-  return {{"fleet ps", "[job...]", "Lists jobs and their instances", "",
-           [](cli::FlagSet&) -> cli::Runner { return RunPs; }}};
+  return {{"fleet ps", "[job...]", "Lists jobs and their instances", "", PreparePs}};
 }
 
 }  // namespace stele::fleet

@@ -5,6 +5,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "src/base/status_macros.h"
+#include "src/fleet/model/keys.h"
 #include "src/fleet/model/log_ticket.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/transfer/agent_client.h"
@@ -31,7 +32,8 @@ absl::StatusOr<bool> DiffersOn(cli::Session& session, const FleetState& state, c
 
 }  // namespace
 
-bool HasPushedImage(cli::Session& session, const FleetState& state, const Job& job) {
+absl::StatusOr<bool> HasPushedImage(cli::Session& session, const FleetState& state,
+                                    const Job& job) {
   if (job.current.spec.container.pull != ContainerSpec::Pull::kAlways ||
       job.current.images.empty()) {
     return false;
@@ -48,10 +50,13 @@ bool HasPushedImage(cli::Session& session, const FleetState& state, const Job& j
   const absl::StatusOr<bool> differs = chosen == nullptr ? absl::UnavailableError("no host is up")
                                                          : DiffersOn(session, state, job, *chosen);
   if (differs.ok()) return *differs;
-  cli::Warn(Printable(absl::StrCat("cannot check whether ", job.current.spec.container.image,
-                                   " was pushed again (", differs.status().message(),
-                                   "); `stele fleet restart ", job.name, "` pulls it")));
-  return false;
+  const absl::Status failure = cli::Failure(
+      cli::kExitError,
+      Printable(absl::StrCat("cannot check whether ", job.current.spec.container.image,
+                             " was pushed again (", differs.status().message(), "), so ", job.name,
+                             " keeps its image; `stele fleet restart ", job.name, "` pulls it")));
+  return NameGrants(session, failure,
+                    {cli::KeyGrant::ReadWrite(absl::StrCat(kLogTicketsPrefix, job.name, "/"))});
 }
 
 }  // namespace stele::fleet

@@ -10,7 +10,6 @@
 #include "src/command/runner.h"
 #include "src/command/terminal.h"
 #include "src/fleet/model/keys.h"
-#include "src/stele/fleet/job_secrets.h"
 #include "src/stele/fleet/needed_grants.h"
 #include "src/stele/service/service_access.h"
 
@@ -39,18 +38,20 @@ absl::StatusOr<ReadableRecords> ReadReadable(const client::Caller& caller,
 bool ReadableFleet::is_whole() const { return HasAll(kRoot); }
 
 absl::StatusOr<ReadableFleet> ReadReadableFleet(const client::Caller& caller,
-                                                const std::string& listed) {
+                                                const std::string& listed, ShownValues shown) {
   STELE_TRY_ASSIGN(const ReadableRecords readable, ReadReadable(caller, kRoot));
   if (!readable.read.HasAny(listed)) return cli::DeniedError();
   ReadableFleet fleet = {readable.read, {}, {}};
   fleet.warnings = fleet.state.Apply(readable.records);
-  MaskMessages(fleet.state);
+  MaskMessages(fleet.state, shown);
   return fleet;
 }
 
-absl::StatusOr<ReadableFleet> LoadReadableFleet(cli::Session& session, const std::string& listed) {
+absl::StatusOr<ReadableFleet> LoadReadableFleet(cli::Session& session, const std::string& listed,
+                                                bool shows_secrets) {
   STELE_TRY(session.client().status());
-  absl::StatusOr<ReadableFleet> fleet = ReadReadableFleet(CallerOf(session), listed);
+  absl::StatusOr<ReadableFleet> fleet =
+      ReadReadableFleet(CallerOf(session), listed, ShownValuesFor(shows_secrets));
   if (!fleet.ok()) return cli::CallFailure(session, fleet.status());
   for (const std::string& warning : fleet->warnings) cli::Warn(warning);
   return fleet;

@@ -10,6 +10,7 @@
 #include "src/command/stele_calls.h"
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/store/fleet_state.h"
+#include "src/stele/fleet/job_secrets.h"
 
 namespace stele::fleet {
 
@@ -41,9 +42,11 @@ struct ReadableFleet : ReadRanges {
 
 // PermissionDenied if the user may read nothing under `listed`, which has the list's own records.
 absl::StatusOr<ReadableFleet> ReadReadableFleet(const client::Caller& caller,
-                                                const std::string& listed);
+                                                const std::string& listed,
+                                                ShownValues shown = ShownValues::kMasked);
 // The same for a command. It prints the warnings, and its errors are ready to be returned.
-absl::StatusOr<ReadableFleet> LoadReadableFleet(cli::Session& session, const std::string& listed);
+absl::StatusOr<ReadableFleet> LoadReadableFleet(cli::Session& session, const std::string& listed,
+                                                bool shows_secrets = false);
 
 // As cli::PrintListing. For a part of the fleet it adds a note, and `is_partial` to the JSON.
 absl::Status PrintFleetListing(const cli::Session& session, const ReadableFleet& fleet,

@@ -244,7 +244,9 @@ absl::Status Serve(const Invocation& call) {
   for (const std::string& pair : call.flags.members) {
     const Strings parts = absl::StrSplit(pair, '=', absl::SkipEmpty());
     if (parts.size() != 2) return Usage("--member " + Quoted(pair) + " must be ID=MEMBER");
-    options.members[parts[0]] = parts[1];
+    if (options.members.emplace(parts[0], parts[1]).first->second != parts[1]) {
+      return Usage("--member gives " + Quoted(parts[0]) + " two members; give one for each ID");
+    }
   }
   options.log = PrintNotice;
   const auto server = FleetLockServer::Start(call.lock, std::move(options));

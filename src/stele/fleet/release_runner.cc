@@ -112,7 +112,7 @@ Verdict ReleaseRunner::Watch(Observation& seen) {
   return JudgeRelease(name_, *stored, seen);
 }
 
-void ReleaseRunner::PrintFailure() const {
+void ReleaseRunner::PrintFailure(bool shows_secrets) const {
   const Release& release = *project_.release;
   if (release.failed_instance.empty() || !release.GoesBack()) return;
   absl::StatusOr<FleetState> state = LoadFleet(session_);
@@ -123,14 +123,14 @@ void ReleaseRunner::PrintFailure() const {
   job = blank;
   job->failed_instance = release.failed_instance;
   job->failed_host = release.failed_host;
-  PrintFailedOutput(session_, *state, blank);
+  PrintFailedOutput(session_, *state, blank, shows_secrets);
 }
 
 absl::Status ReleaseRunner::Await(const WaitFlags& flags) {
   if (flags.detach) return TakeFirstSteps();
   absl::Status awaited =
       fleet::Await(session_, flags, {[this](Observation& seen) { return Watch(seen); }});
-  if (!awaited.ok()) PrintFailure();
+  if (!awaited.ok()) PrintFailure(flags.shows_secrets);
   return awaited;
 }
 

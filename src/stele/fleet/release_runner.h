@@ -34,7 +34,7 @@ class ReleaseRunner {
   absl::StatusOr<bool> Advance(const FleetState& state);
   absl::Status TakeFirstSteps();
   Verdict Watch(Observation& seen);
-  void PrintFailure() const;
+  void PrintFailure(bool shows_secrets) const;
 
   cli::Session& session_;
   const std::string name_;

@@ -45,7 +45,11 @@ StringMap VariablesOf(const Strings& settings, FlagValues& values) {
   for (const std::string& setting : settings) {
     const Strings parts = absl::StrSplit(setting, absl::MaxSplits('=', 1));
     const char* value = parts.size() == 2 ? parts[1].c_str() : std::getenv(setting.c_str());
-    if (value == nullptr) values.Refuse("env", Quoted(setting) + " is not set; give NAME=VALUE");
+    // The word may be a value that lacks its name.
+    if (value == nullptr) {
+      values.Refuse("env", absl::StrCat("number ", &setting - settings.data() + 1,
+                                        " names no variable that is set; give NAME=VALUE"));
+    }
     if (value != nullptr) variables[parts[0]] = value;
   }
   return variables;
@@ -101,7 +105,8 @@ void RunFlags::Register(cli::FlagSet& flags) {
             "How long a new instance must be healthy before the update goes on");
 }
 
-absl::StatusOr<JobRequest> RunFlags::RequestOf(const Strings& arguments) const {
+absl::StatusOr<JobRequest> RunFlags::RequestOf(const cli::FlagSet& flags,
+                                               const Strings& arguments) const {
   using Condition = RestartPolicy::Condition;
   using Pull = ContainerSpec::Pull;
   JobRequest request = request_;
@@ -150,7 +155,17 @@ absl::StatusOr<JobRequest> RunFlags::RequestOf(const Strings& arguments) const {
     container.networks.push_back({network, {request.name}});
   }
   if (!request.spec.schedule.empty() && container.restart.condition == Condition::kAlways) {
+    if (flags.IsGiven("restart"))
+      values.Refuse("restart", "with --schedule, give on-failure or no");
     container.restart.condition = Condition::kNever;
+  }
+  if (!health_command_.empty() && !container.health.http_path.empty()) {
+    values.Refuse("health-http", "a job has one check; give this flag or --health-cmd");
+  }
+  for (const Port& port : container.ports) {
+    if (!container.host_network || port.host == 0 || port.host == port.container) continue;
+    values.Refuse("port",
+                  absl::StrCat("--host-network maps no ports; give --port ", port.container));
   }
   if (!values.status().ok()) return values.status();
   if (absl::Status valid = Validate(request); !valid.ok()) return BadArguments(valid.message());

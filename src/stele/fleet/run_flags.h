@@ -14,7 +14,7 @@ class RunFlags {
   void Register(cli::FlagSet& flags);
 
   // `arguments` are the job's name and its command. The request is valid.
-  absl::StatusOr<JobRequest> RequestOf(const Strings& arguments) const;
+  absl::StatusOr<JobRequest> RequestOf(const cli::FlagSet& flags, const Strings& arguments) const;
 
  private:
   // The flags that need no parsing point into it.

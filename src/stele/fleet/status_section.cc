@@ -35,11 +35,12 @@ std::optional<status::FleetSection> ReadStatusSection(client::Client& client) {
   for (const auto& [name, is_up] : assessment.hosts) section.hosts_up += is_up ? 1 : 0;
   FleetState state;
   state.Apply(*snapshot);
+  const ShownValues shown = ShownValuesFor(/*shows_secrets=*/false);
   for (Finding each : assessment.findings) {
     // The subject may be a job or a project, and the text may quote a health check.
-    each.text = JobSecrets::OfJob(state, each.subject).Masked(each.text);
+    each.text = JobSecrets::OfJob(state, each.subject).Masked(each.text, shown);
     if (state.projects.contains(each.subject)) {
-      each.text = JobSecrets::OfProject(state, each.subject).Masked(each.text);
+      each.text = JobSecrets::OfProject(state, each.subject).Masked(each.text, shown);
     }
     section.findings.push_back(PrintableFinding(each));
   }

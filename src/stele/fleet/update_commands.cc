@@ -216,10 +216,11 @@ absl::Status CheckLockGroup(cli::Session& session, const UpdateFlags& flags) {
   const reboot::Group* group = lock->Find(flags.group);
   if (group == nullptr) return Refuse(std::string(reboot::UnknownGroup(flags.group).message()));
   if (group->max < flags.rollout.max_unavailable) {
-    cli::Warn(absl::StrCat(
-        "the reboot lock lets ", group->max,
-        " of these hosts reboot at a time; change that with `stele reboot-lock set-max ",
-        flags.rollout.max_unavailable, " --group ", cli::AsArgument(flags.group), "`"));
+    return Refuse(absl::StrCat("the reboot lock lets only ", group->max,
+                               " of these hosts reboot at a time; lower --max-unavailable, or run "
+                               "`stele reboot-lock set-max ",
+                               flags.rollout.max_unavailable, " --group ",
+                               cli::AsArgument(flags.group), "`"));
   }
   return absl::OkStatus();
 }

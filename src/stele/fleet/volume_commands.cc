@@ -247,28 +247,15 @@ absl::Status UseReplaced(const std::string& host, cli::Session& session, const F
   return AwaitCopies(session, copies);
 }
 
-// A copy may be chosen before its host can start the jobs. That fails only if one keeps another
-// copy.
+// A copy may be chosen before its host can start the jobs.
 absl::Status AwaitUse(cli::Session& session, const FleetState& before,
                       const std::vector<Volume>& copies) {
   const std::string& host = copies.front().host;
-  absl::Status awaited =
+  const absl::Status awaited =
       before.hosts.contains(host) ? AwaitCopies(session, copies) : CommandError(host + " is down");
   if (awaited.ok()) return awaited;
-  const absl::StatusOr<FleetState> state = LoadFleet(session);
-  if (!state.ok()) return awaited;
-  for (const auto& [key, stored] : state->volumes) {
-    if (!stored.volume.released || !state->hosts.contains(key.second) ||
-        !std::ranges::contains(copies, key.first, &Volume::name)) {
-      continue;
-    }
-    const std::string instance = InstanceWith(*state, stored.volume);
-    if (instance.empty()) continue;
-    return CommandError(
-        absl::StrCat(instance, " still has the copy on ", key.second, ": ", awaited.message()));
-  }
-  cli::Warn(absl::StrCat("the jobs do not run on that copy yet: ", awaited.message()));
-  return absl::OkStatus();
+  return CommandError(absl::StrCat("the copy stays chosen, but the jobs do not run on it yet: ",
+                                   awaited.message(), "; follow them with `stele fleet ps`"));
 }
 
 absl::Status RunUse(const VolumeFlags& flags, cli::Session& session, const FleetState& state,

@@ -175,6 +175,22 @@ absl::Status ImportLargePaths(cli::Session& session, const FleetState& state,
   return absl::OkStatus();
 }
 
+absl::Status CheckImportsAreCurrent(const FleetState& state, const StringMap& paths) {
+  for (const auto& [name, path] : paths) {
+    for (const Volume& copy : CopiesCalled(state, name, "")) {
+      if (!IsActive(copy) || copy.source_digest.empty() || copy.source_digest == SourceDigest(path))
+        continue;
+      return CommandError(
+          absl::StrCat("nothing was changed, because ", path,
+                       " has changed since its import, and is too large to be sent with the job. "
+                       "Add --keep-imported to leave the volume's data as it is; or replace all of "
+                       "that first: stele fleet volumes import ",
+                       cli::AsArgument(name), " ", cli::AsArgument(path), " --yes"));
+    }
+  }
+  return absl::OkStatus();
+}
+
 absl::Status CheckMountedSources(const FleetState& state, const ComposeFile& file,
                                  const std::vector<JobChange>& changes) {
   for (const JobChange& change : changes) {

@@ -25,6 +25,9 @@ absl::Status ImportLargePaths(cli::Session& session, const FleetState& state,
 absl::Status CheckMountedSources(const FleetState& state, const ComposeFile& file,
                                  const std::vector<JobChange>& changes);
 
+// Fails if one of the paths is known to have changed since its import.
+absl::Status CheckImportsAreCurrent(const FleetState& state, const StringMap& paths);
+
 // The records of the volumes that ImportLargePaths would create.
 Strings KeysOfImports(const FleetState& state, const StringMap& paths,
                       const std::vector<JobChange>& changes);

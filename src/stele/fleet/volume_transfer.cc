@@ -30,6 +30,7 @@
 #include "src/fleet/scheduler/data_relations.h"
 #include "src/fleet/scheduler/succession.h"
 #include "src/stele/fleet/job_report.h"
+#include "src/stele/fleet/job_secrets.h"
 
 namespace stele::fleet {
 namespace {
@@ -313,7 +314,9 @@ absl::Status TransferTickets::Run(const std::string& host,
   });
   is_over.Notify();
   watchdog.join();
-  return status.ok() ? status : CommandError(absl::StrCat(host, ": ", status.message()));
+  if (status.ok()) return status;
+  return CommandError(JobSecrets().Masked(absl::StrCat(host, ": ", status.message()),
+                                          ShownValuesFor(/*shows_secrets=*/false)));
 }
 
 absl::StatusOr<std::string> TransferTickets::Ask(const std::string& host,

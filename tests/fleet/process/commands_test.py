@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import time
@@ -64,35 +65,134 @@ class CommandsTest(MembersTest):
         self.fleet("apply", "-f", str(directory / "compose.yaml"), "--detach")
         return directory
 
-    def test_a_role_for_one_job_rolls_it_back(self):
-        self.apply("shop", "a")
-        self.apply("shop", "b")
+    def add_role_for(self, job):
         for line in ["user add root:p", "user grant-role root root", "user add ci:p", "role add ci",
-                     "role grant-permission ci readwrite /stele/fleet/jobs/web",
+                     f"role grant-permission ci readwrite /stele/fleet/jobs/{job}",
                      "user grant-role ci ci", "auth enable"]:
             done = self.stele(f"--endpoints={self.member.address}", *line.split())
             self.assertEqual(done.returncode, 0, done.stderr)
+
+    def test_a_role_for_one_job_rolls_it_back(self):
+        self.apply("shop", "a")
+        self.apply("shop", "b")
+        self.add_role_for("web")
         self.assertIn("version 1", self.fleet("rollback", "web", "--detach", "--user=ci:p"))
 
-    def test_a_script_on_a_terminal_changes_another_projects_job(self):
+    def test_a_role_for_one_job_does_not_roll_a_migration_back(self):
+        path = self.root / "compose.yaml"
+        for image in "a", "b":
+            path.write_text(json.dumps({"services": {"schema": {"image": image}, "web": {
+                "image": image,
+                "depends_on": {"schema": {"condition": "service_completed_successfully"}}}}}))
+            self.fleet("apply", "-f", path, "--detach")
+        self.add_role_for("schema")
+        self.assertIn("read --prefix /stele/fleet/",
+                      self.fleet("rollback", "schema", "--detach", "--user=ci:p", code=1))
+
+    def test_a_rollback_takes_no_port_from_another_job(self):
+        for job, *flags in ["a", "--port=80:80"], ["a"], ["b", "--port=80:80"]:
+            self.fleet("run", job, "--image=a", "--network=n", "--detach", *flags)
+        self.assertIn("b now has a domain or a port",
+                      self.fleet("rollback", "a", "--detach", code=1))
+
+    def test_a_duration_does_not_end_a_service(self):
+        self.apply("shop", "a")
+        self.assertIn("another name",
+                      self.fleet("run", "web", "--image=a", "--for=1s", "--detach", code=1))
+
+    def test_an_override_file_must_be_chosen_or_left_out(self):
+        with contextlib.chdir(self.apply("shop", "a")):
+            pathlib.Path("compose.override.yaml").write_text("services: {web: {image: b}}")
+            self.assertIn("-f compose.yaml -f compose.override.yaml",
+                          self.fleet("apply", "--detach", code=128))
+            self.assertIn("unchanged", self.fleet("apply", "--detach", "-f", "compose.yaml"))
+
+    def test_only_apply_needs_the_variables_of_a_file(self):
         self.apply("live", "a")
-        screen, terminal = os.openpty()
-        self.addCleanup(os.close, screen)
-        self.addCleanup(os.close, terminal)
-        subprocess.run([pathlib.Path(self.server).parent / "stele", "fleet", "scale", "web", "2",
-                        "--detach", f"--endpoints={self.member.address}"], check=True, timeout=60,
-                       cwd=self.apply("staging", "a"), stdin=terminal, stderr=terminal)
-        os.write(terminal, b"END")
-        shown = b""
-        while not shown.endswith(b"END"):
-            shown += os.read(screen, 4096)
-        self.assertIn(b"runs as staging-web", shown)
+        with unittest.mock.patch.dict(os.environ, TAG="1"):
+            directory = self.apply("staging", "'a:1${TAG}'")
+        with contextlib.chdir(directory):
+            self.assertIn("${TAG:-}", self.fleet("apply", "--detach", code=3))
+            self.assertIn("runs as staging-web", self.fleet("stop", "web", code=1))
+            self.assertIn("staging-web stopped", self.fleet("down"))
+
+    def test_a_large_path_that_has_changed_is_not_passed_over(self):
+        (self.root / "site").mkdir()
+        (self.root / "site/large").write_text("x" * 300_000)
+        path = self.root / "compose.yaml"
+        path.write_text("name: shop\nservices: {web: {image: a, volumes: ['./site:/site']}}")
+        apply = ["apply", "-f", path, "--dry-run"]
+        (name,) = re.findall(r'"volume":"(.*?)"', self.fleet(*apply, "-w", "json"))
+        self.put(f"/stele/fleet/hosts/h1/volumes/{name}",
+                 json.dumps({"format": 1, "project": "shop", "source_digest": "ab" * 32}))
+        self.assertIn("--keep-imported", self.fleet(*apply, code=1))
+        self.fleet(*apply, "--keep-imported")
+
+    def test_a_tag_that_cannot_be_checked_fails_but_holds_nothing_back(self):
+        path = self.root / "compose.yaml"
+        services = {"web": {"image": "a", "pull_policy": "always"}}
+        path.write_text(json.dumps({"services": services}))
+        self.fleet("apply", "-f", path, "--detach")
+        key = "/stele/fleet/jobs/web"
+        job = json.loads(self.stele(f"--endpoints={self.member.address}", "get", key,
+                                    "--print-value-only").stdout)
+        job["current"]["images"] = {"amd64": "a@sha256:" + "ab" * 32}
+        self.put(key, json.dumps(job))
+        path.write_text(json.dumps({"services": {**services, "more": {"image": "a"}}}))
+        said = self.fleet("apply", "-f", path, "--detach", code=1)
+        self.assertIn("more created", said)
+        self.assertIn("stele fleet restart web", said)
+
+    def test_an_unchanged_job_that_keeps_crashing_is_no_success(self):
+        self.fleet("run", "web", "--image=a", "--detach")
+        key = "/stele/fleet/jobs/web"
+        job = json.loads(self.stele(f"--endpoints={self.member.address}", "get", key,
+                                    "--print-value-only").stdout)
+        self.put(key, json.dumps({**job, "rollout": "complete"}))
+        for key, fields in {
+                "hosts/h1/agent": {"address": "127.0.0.1", "reads_format": 3,
+                                   "subnet": "10.200.1.0/24"},
+                "hosts/h1/instances/web-1-a": {"job": "web", "slot": 1, "version": 1,
+                                               "container": job["current"]["spec"]["container"]},
+                "status/h1/web-1-a": {"state": "ready", "stable": True, "crashes": 3}}.items():
+            self.put("/stele/fleet/" + key, json.dumps({"format": job["format"], **fields}))
+        self.assertIn("Error: web keeps crashing",
+                      self.fleet("scale", "web", "1", "--timeout=20s", code=1))
+
+    def test_no_flag_is_ignored(self):
+        for line, text in [
+                ("run a --image=a --for=", "--for is empty"),
+                ("run a --image=a --schedule=@daily --restart=always", "on-failure or no"),
+                ("run a --image=a -p80 --health-http=/ --health-cmd=b", "one check"),
+                ("run a --image=a --host-network --port=8080:80", "give --port 80"),
+                ("down --project-name=", "--project-name is empty"),
+                ("volumes move a --from=b --host=c --to=d", "give one of them")]:
+            self.assertIn(text, self.fleet(*line.split(), code=128))
+        for command in "down", "rollback":
+            self.assertNotIn("--profile", self.fleet(command, "--help"))
+        self.assertIn("set-max 2", self.fleet("update", "start", "--bundle=http://127.0.0.1:1/a",
+                                              "--version=2", "--max-unavailable=2", code=1))
+        self.assertEqual(self.member.count("/stele/fleet"), 0)
+
+    def test_following_logs_ends_with_its_ticket(self):
+        self.fleet("run", "web", "--image=a", "--detach")
+        at = f"--endpoints={self.member.address}"
+        logs = self.enterContext(subprocess.Popen(
+            [pathlib.Path(self.server).parent / "stele", at, "fleet", "logs", "-f", "web"],
+            stderr=subprocess.PIPE, text=True))
+        self.addCleanup(logs.kill)
+        self.member.wait_until("it has a ticket",
+                               lambda: self.member.count("/stele/fleet/log-tickets"))
+        self.stele(at, "lease", "revoke", self.stele(at, "lease", "list").stdout.split()[-1])
+        self.assertEqual(logs.wait(60), 1)
+        self.assertIn("run the command again", logs.stderr.read())
 
     def test_a_services_name_does_no_harm_in_another_project(self):
         self.apply("live", "a")
         with contextlib.chdir(self.apply("staging", "a")):
             for line in ["exec web -- true", "stop web", "scale web 0", "rollback web",
-                         "run web --image=b"]:
+                         "run web --image=b", "scale web 2 --detach", "restart web --detach",
+                         "logs web"]:
                 self.assertIn("runs as staging-web", self.fleet(*line.split(), code=1))
             with unittest.mock.patch.dict(os.environ, COMPOSE_PROJECT_NAME="live"):
                 self.fleet("stop", "web")
@@ -116,7 +216,7 @@ class CommandsTest(MembersTest):
         self.assertIn("stop its job first",
                       self.fleet("volumes", "rm", both[0], "--host=new", "--yes", code=1))
         self.assertEqual(states(), before)
-        self.fleet("volumes", "use", *both, "--host=old")
+        self.assertIn("stays chosen", self.fleet("volumes", "use", *both, "--host=old", code=1))
         self.assertIn("on old: down", self.fleet("ps"))
         self.assertIn("Its files stay", self.fleet("volumes", "rm", both[0], "--host=new", "--yes"))
         self.fleet("volumes", "release", both[0])

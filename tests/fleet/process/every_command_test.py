@@ -15,7 +15,7 @@ FLEET = "/stele/fleet/"
 SECRET = "made-up-7Kq2xV9"
 JOBS = ["web", "files", "rows"]  # those of the first team
 SERVICE = {"image": fleet_lab.IMAGE, "network_mode": "none", "volumes": ["/d"],
-           "environment": {"DB_PASSWORD": SECRET}, "deploy": {"update_config": {"monitor": "0s"}}}
+           "environment": {"LIVE": SECRET}, "deploy": {"update_config": {"monitor": "0s"}}}
 DUMP = {"schedule": "0 0 29 2 *", "dump": r"printf 'rows\033[2J'"}
 PROJECT = {"name": "shop", "services": {
     "files": {**SERVICE, "volumes": ["data:/d"]},
@@ -75,7 +75,7 @@ class EveryCommandTest(VolumeCase):
 
     def setUp(self):
         self.covered = set()
-        self.run_job("other", "--detach", "--network=other", f"--env=API_TOKEN={SECRET}")
+        self.run_job("other", "--detach", "--network=other", f"--env=LIVE={SECRET}")
 
     def tearDown(self):
         self.print_logs_after_failure()
@@ -244,13 +244,14 @@ class EveryCommandTest(VolumeCase):
             with opener.open(request, timeout=fleet_lab.PATIENCE_S) as response:
                 yield json.load(response)
 
-    def on_terminal(self, *words):
+    def on_terminal(self, *words, is_person=False):
         screen, terminal = os.openpty()
         self.addCleanup(os.close, screen)
         self.addCleanup(os.close, terminal)
         subprocess.run([self.programs / "stele", f"--endpoints={STORE}", *self.user, *words],
-                       stdout=terminal, stderr=subprocess.DEVNULL, check=True,
-                       timeout=fleet_lab.PATIENCE_S)
+                       stdout=terminal, stderr=terminal if is_person else subprocess.DEVNULL,
+                       env={name: value for name, value in os.environ.items() if name != "CI"},
+                       check=True, timeout=fleet_lab.PATIENCE_S)
         os.write(terminal, b"END")
         shown = b""
         while not shown.endswith(b"END"):
@@ -337,17 +338,25 @@ class EveryCommandTest(VolumeCase):
             self.assertNotIn("large", shown)
         self.assertEqual(self.stele(*preview, "--show-secrets", *command).stdout.count(SECRET), 3)
 
-        failed = self.quietly(
-            "fleet", "run", "leaky", f"--image={fleet_lab.IMAGE}", f"--env=DB_PASSWORD={SECRET}",
-            "--restart=no", "--", "sh", "-c", 'echo "cannot use $DB_PASSWORD here"; exit 1', code=1)
-        self.assertIn("cannot use ******** here", failed.stderr)
+        leaky = ["fleet", "run", "leaky", f"--image={fleet_lab.IMAGE}", f"--env=LIVE={SECRET}",
+                 "--restart=no"]
+        command = ["--", "sh", "-c", 'echo "cannot use $LIVE here"; exit 1']
+        failed = self.quietly(*leaky, *command, code=1)
+        instance = re.search(r"stele fleet logs (leaky-\S+)", failed.stderr)[1]
+        self.assertIn(SECRET, self.logs(instance))
+        self.stele("fleet", "stop", "leaky")
+        self.assertIn(f"cannot use {SECRET} here",
+                      self.stele(*leaky, "--show-secrets", *command, code=1).stderr)
         self.stele("fleet", "stop", "leaky", "--detach")
 
         self.run_job("sick", "--detach", f"--env=DB_PASSWORD={SECRET}", "--health-interval=1s",
                      "--health-cmd=echo tried $DB_PASSWORD; exit 1")
         for command in "ps", "events":
-            fleet_lab.wait_until(f"{command} quotes the check", lambda: "tried ********" in
-                                 self.quietly("fleet", command, "sick").stdout)
+            fleet_lab.wait_until(f"{command} quotes the check", lambda: f"tried {SECRET}" in
+                                 self.fleet(command, "sick", "--show-secrets"))
+            self.assertNotIn("tried", self.quietly("fleet", command, "sick").stdout)
+        self.assertIn(b"tried ********",
+                      self.on_terminal("fleet", "events", "sick", is_person=True))
         self.stele("fleet", "stop", "sick", "--detach")
 
 

@@ -138,7 +138,8 @@ class DomainTest(OutcomeCase):
             self.deploy(project, {"i": {"image": fleet_lab.IMAGE, **QUICK}})
         self.write("staging/compose.yaml", "services: {i: {image: a}}")
         with contextlib.chdir(self.lab.directory / "staging"):
-            self.assertIn("runs as staging-i", self.stele("fleet", "scale", "i", "1").stderr)
+            self.assertIn("runs as staging-i",
+                          self.stele("fleet", "scale", "i", "1", code=1).stderr)
             self.assertNotIn("runs as", self.stele("fleet", "scale", "staging-i", "1").stderr)
 
 

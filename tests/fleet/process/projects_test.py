@@ -148,7 +148,8 @@ class ProjectsTest(LabCase):
                  depends_on: {schema: {condition: service_completed_successfully}}}"""
         self.apply(text.replace("VERSION", "1").replace("CODE", "0"))
         failed = self.apply(text.replace("VERSION", "2").replace("CODE", "3"), code=1).stderr
-        self.assertIn("| step 2", failed)
+        self.assertNotIn("step 2", failed)
+        self.assertIn("stele fleet logs schema-1-", failed)
         self.assertIn("front: waits until schema has completed", failed)
         self.assertEqual(self.inside("front", "echo $V"), "1\n")
         self.apply(text.replace("VERSION", "3").replace("CODE", "0"))

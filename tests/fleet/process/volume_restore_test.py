@@ -45,7 +45,9 @@ class VolumeRestoreTest(VolumeCase):
         self.deploy("parts", ["a:/a", "c:/c"])
         self.back_up("parts/a")
         self.assertIn("would mix", self.restore("parts", code=1))
-        self.assertIn("keeps its present data", self.restore("parts", "--backup", number))
+        refusal = self.restore("parts", "--backup", number, code=1)
+        self.assertIn("none of the chosen backups has stele.parts.c", refusal)
+        self.restore(*refusal.split("in place of the project:")[1].split(), "--backup", number)
 
     def test_a_dump_does_not_stand_for_a_second_volume(self):
         self.deploy("album", ["data:/d", "uploads:/u"], backup={"dump": "cat /d/f"})
