@@ -1,10 +1,12 @@
 """No command prints a stored value into a pipe, unless that is its purpose.
 
-It runs the cases of every_command_test.py, which has one for each command that the program lists,
-in a store whose secrets have names that give nothing away. usage: --server STELED
+It runs the cases of every_command_test.py, and its own for the commands that those leave out, in a
+store whose secrets have names that give nothing away. The fleet has no agent here; with agents,
+tests/fleet/process/every_command_test.py searches the output. usage: --server STELED
 """
 
 import base64
+import json
 import re
 
 import every_command_test as every
@@ -50,6 +52,69 @@ FAILURES = [
     *(f"printf '{lines}\\n\\n\\n' | stele txn" for lines in (
         f'value("k") = {MARK}\\n', f'\\nput k "{MARK}', f"\\nput k -{MARK}", f"\\nset k {MARK}")),
 ]
+# The mirror goes to the same store. A busy machine may fail the check of its speed.
+LOAD = {
+    "check perf": "stele check perf --duration 1s | grep -E '^(PASS|FAIL)$' -B9",
+    "check datascale": "stele check datascale",
+    "make-mirror": """until_true 'as_root get /mirror/word | grep .' stele make-mirror \\
+        --prefix /shop/ --dest-prefix /mirror/ --dest-insecure-transport=false \\
+        --dest-cacert $STELE_CACERT --dest-cert $STELE_CERT --dest-key $STELE_KEY \\
+        $STELE_ENDPOINTS""",
+}
+RUN = (f"web --image a -e LIVE={MARK} -e DSN='{SHAPES['dsn']}' --health-cmd 'probe {MARK}' "
+       f"$1 -- serve {MARK}")
+PROJECT = {"name": "shop", "services": {"db": {
+    "image": "a", "environment": {"LIVE": "${PASSWORD}", "ROUND": "${ROUND:-1}"},
+    "command": ["serve", MARK], "labels": {"hook": SHAPES["hook"]}, "volumes": ["data:/d"]}}}
+# What an agent would report. The check of web prints a file, and the engine quotes a variable.
+REPORTS = {
+    "hosts/h1/agent": {"address": "127.0.0.1", "reads_format": 3},
+    "hosts/h1/instances/web-1-a": {"job": "web", "slot": 1, "version": 1,
+                                   "container": {"image": "a"}},
+    "status/h1/web-1-a": {"state": "unhealthy", "failures": 3, "crashes": 3, "restarts": 3,
+                          "message": f"health check failed: exit code 1: {MARK.encode().hex()}"},
+    "hosts/h1/instances/db-1-a": {"job": "db", "slot": 1, "version": 1,
+                                  "container": {"image": "a"}},
+    "status/h1/db-1-a": {"state": "unhealthy", "failures": 3, "message": f"cannot run {MARK}"},
+    "hosts/h1/volumes/stele.db.data": {
+        "project": "shop", "source": "data", "users": ["db/1"], "backup": {}, "backup_job": "db",
+        "backup_problem": f"the dump failed: {MARK.encode().hex()}"},
+    "update/hosts/h1": {"group": "default"},
+}
+# In their order. Those with `!` fail, most of them for lack of an agent.
+FLEET = [
+    *(f"fleet run {RUN.replace('$1', flags)}" for flags in ("--dry-run", "--detach")),
+    "fleet apply --dry-run", "fleet apply --detach", "REPORTS",
+    "fleet ps", "fleet events", "fleet hosts", "fleet volumes", "fleet images", "fleet domains",
+    "!status --fleet", f"!fleet run {RUN.replace('$1', '--timeout 1s')}",
+    f"fleet run {RUN.replace('$1', '--detach -e MORE=1')}", "fleet rollback web --detach",
+    "fleet apply --detach --env-file second.env", "!fleet rollback -p shop --dry-run",
+    "fleet scale web 2 --detach", "!fleet restart web --timeout 1s", "!fleet logs web",
+    f"!fleet exec web -- echo {MARK}", f"!fleet run web --image a -e {MARK}",
+    f"!fleet run web --image a {MARK}", "!fleet push --archive secrets/word",
+    "!fleet images rm a", "fleet tls enable --acme none --detach", "!fleet tls retry a.test",
+    "!fleet tls add a.test --cert-file secrets/word --secret-key secrets/word",
+    "!fleet tls rm a.test", "fleet tls disable --detach",
+    *(f"!fleet volumes {words}" for words in (
+        "backup shop/data", "backups", "restore shop", "dump shop/data", "export shop/data",
+        "import shop/data secrets --yes", "move shop/data --to h2", "use shop/data --host h2",
+        "rm shop/data --yes")),
+    "fleet volumes release shop/data", "fleet drain h1 --detach", "fleet undrain h1",
+    "!fleet hosts accept", "!fleet hosts rm h1",
+    "fleet update start --bundle http://127.0.0.1:1/a --version 2",
+    *(f"fleet update {word}" for word in ("pause", "status", "resume", "abort")),
+    "fleet down --detach", "fleet stop web --detach",
+    *(f"reboot-lock {words}" for words in (
+        "set-max 2", "set-window always", "lock h1 --member none", "status", "unlock h1",
+        f"run --member none -- true {MARK}")),
+    f"!reboot-lock run --member none -- false {MARK}",
+]
+SERVE = ("until_true ': < /dev/tcp/127.0.0.1/$PORT' "
+         "stele reboot-lock serve --listen 127.0.0.1:$PORT")
+# Services, each with a mistake next to a secret.
+MISTYPED_SERVICES = ["environment: {A=@}", "environment: {A=@: [b]}", "environment: [A: @]",
+                     "environment: {A: [@]}", "A=@: b", "command: serve '@", "environment: [A=a$@]",
+                     "env_file: secrets/dsn\n    a: b", "environment: {A: '${@'}"]
 # By file name. Each has a mistake next to a secret.
 MISTYPED = {
     "a.yaml": ["a: @ #1", "a: *@", "a: !@ b", "a: &@", "a: #@", "a: {b: c,@}", "a: [@\n  b]",
@@ -88,16 +153,15 @@ class SecretsInLogsTest(TeamCase):
                   stele apply -f secrets --prefix /shop/; after=$(revision /shop/word); }}
                 {script}""")
             log = done.stdout + done.stderr
-            for spelling in spellings(MARK):
+            for spelling in [*spellings(MARK), MARK.split("-")[0]]:
                 self.assertNotIn(spelling, log)
             self.assertEqual(done.returncode != 0, fails, log)
 
     def run_everything(self, form):
         self.stele("cert", "issue", "alice", "--role=root")
         listing = self.stele("help", "--all").split("Commands:")[1].split("Flags")[0]
-        commands = [path for path in re.findall(r"^  ([a-z][a-z -]*?) +[A-Z]", listing, re.M)
-                    if not path.startswith(("fleet", "reboot-lock"))]
-        missing = set(commands) - PRINT_VALUES - every.NOT_RUN
+        commands = re.findall(r"^  ([a-z][a-z -]*?) +[A-Z]", listing, re.M)
+        missing = set(commands) - PRINT_VALUES
 
         def run(case, script, error=""):
             command = max((path for path in commands if f"{case} ".startswith(path + " ")), key=len)
@@ -108,14 +172,29 @@ class SecretsInLogsTest(TeamCase):
         for script in CHANGES + FAILURES:
             self.assert_clean(script, form, fails=script in FAILURES)
         self.stele("put", "/shop/pool", 1)
-        for case, script in every.LIMITED.items():
+        for case, script in {**every.LIMITED, **LOAD}.items():
             run(case, script)
+        if "fleet run" in commands:
+            self.run_fleet(run)
         for case, error in every.OF_ROOT.items():
             run(case, "stele " + case, error)
             if case == "compaction 2":
                 for offline, offline_error in every.OFFLINE.items():
                     run(offline, "stele " + offline, offline_error)
         self.assertEqual(missing, set())
+
+    def run_fleet(self, run):
+        (self.root / "compose.yaml").write_text(json.dumps(PROJECT))
+        (self.root / "second.env").write_text("ROUND=2\n")
+        for case in FLEET:
+            if case == "REPORTS":
+                for key, fields in REPORTS.items():
+                    self.stele("put", "/stele/fleet/" + key, json.dumps({"format": 1, **fields}))
+                self.assertIn(MARK, self.stele("fleet", "ps", "--show-secrets"))
+            else:
+                run(case.lstrip("!"), "stele " + case.lstrip("!"), case.startswith("!"))
+        run("reboot-lock serve", SERVE)
+        self.stele("del", "--prefix", "/stele/fleet/")
 
     def test_text(self):
         self.run_everything("simple")
@@ -132,6 +211,16 @@ class SecretsInLogsTest(TeamCase):
                     self.assert_clean(f"stele apply -f {name} --prefix /new/", "simple", fails=True)
         (self.root / "keys.yaml").write_text(f"prefix: /new/\nkeys: {{a: {{base64: {MARK}!}}}}\n")
         self.assert_clean("stele apply -f keys.yaml", "simple", fails=True)
+
+    def test_errors_about_compose_files(self):
+        if "fleet apply" not in self.stele("help", "--all"):
+            self.skipTest("built without the fleet")
+        self.stele("cert", "issue", "alice", "--role=root")
+        for text in MISTYPED_SERVICES:
+            (self.root / "compose.yaml").write_text(
+                f"services:\n  a:\n    image: a\n    {text.replace('@', MARK)}\n")
+            with self.subTest(text):
+                self.assert_clean("stele fleet apply --dry-run", "simple", fails=True)
 
 
 if __name__ == "__main__":
