@@ -166,14 +166,16 @@ class BuildTest(OutcomeCase):
         self.write("e/Dockerfile", f"FROM {fleet_lab.IMAGE}\nCOPY src /src\n")
         services = {"e": {"build": ".", "volumes": ["./src:/src", "./data:/data"], **QUICK}}
         self.write("e/src/large", "x" * 300_000)
+        flags = [*self.build, "--keep-imported"]
         for _ in range(2):  # neither new data nor a new checkout of the same code is an obstacle
             self.write("e/src/main.py", "first")
             self.write("e/data/rows", os.urandom(150_000).hex())
-            self.deploy("e", services, *self.build)
+            self.deploy("e", services, *flags)
+        self.assertIn("/data has changed", self.deploy("e", services, *self.build, code=1))
         self.write("e/src/main.py", "second")
-        advice = self.deploy("e", services, *self.build, code=1).rpartition("stele fleet ")[2]
+        advice = self.deploy("e", services, *flags, code=1).rpartition("stele fleet ")[2]
         self.fleet(*advice.split())
-        self.deploy("e", services, *self.build)
+        self.deploy("e", services, *flags)
         self.assertEqual(self.shell("e", "cat /src/main.py"), "second")
 
     def test_a_volume_does_not_hide_new_code(self) -> None:

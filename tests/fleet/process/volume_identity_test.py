@@ -32,9 +32,9 @@ class IdentityCase(VolumeCase):
 
 
 class RenameTest(IdentityCase):
-    def use(self, host):
+    def use(self, host, code=0):
         self.await_text("volumes", rf"stele.db.data +{host}")
-        self.fleet("volumes", "use", "db/data", "--host", host)
+        self.fleet("volumes", "use", "db/data", "--host", host, code=code)
 
     def test_a_renamed_host_has_one_writer(self):
         home, _ = self.deploy("db")
@@ -50,7 +50,7 @@ class RenameTest(IdentityCase):
         # The default state directory changes with the name. The old one's agent serves DNS a while.
         self.restart(home, "--name=third", f"--state-dir={home.directory}/third",
                      f"--dns-listen={home.address}:5353")
-        self.use("third")
+        self.use("third", code=1)
         self.await_text("ps", "of an agent named second can write")
         self.assertEqual(self.running(home), former)
         home.cli("rm", "--force", *former)
