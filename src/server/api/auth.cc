@@ -6,12 +6,14 @@
 #include <string>
 #include <utility>
 
+#include "src/base/pki/revocation_changes.h"
 #include "src/server/api/auth_change.h"
 #include "src/server/auth/password.h"
 #include "src/server/auth/token_table.h"
 #include "src/server/rpc/errors.h"
 #include "src/server/rpc/headers.h"
 #include "src/storage/auth/auth_errors.h"
+#include "src/storage/state_machine/apply_rules.h"
 
 namespace stele::server {
 namespace {
@@ -168,9 +170,24 @@ void WithHash(const AuthLimits& limits, const CallPtr& call, std::string* passwo
   }
 }
 
+// Until the upgrade from 0.7.0 is finalized, apply revokes nothing when a user is deleted or added.
+absl::Status CheckHasNoFormerCertificates(const storage::ReadView& view, const std::string& user) {
+  if (user == storage::kRootName || view.auth().FindUser(user) != nullptr ||
+      storage::IsFinalizedFor(storage::ApplyRule::kSafeDefaults, view) ||
+      pki::CertificateIdsOf(pki::Registry::Of(view.Settings("pki/")), user).empty()) {
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(
+      "stele: a deleted user of this name has certificates, which would get the new user's rights. "
+      "First run `stele cert revoke --all-of USER`, or `stele cluster finalize`");
+}
+
 void AddUser(const AuthLimits& limits, const ClientPorts& ports, const CallPtr& call,
              pb::AuthUserAddRequest* request) {
   if (request->name().empty()) return call->Finish(storage::UserEmptyError());
+  const absl::Status is_free =
+      CheckHasNoFormerCertificates(*ports.reader->Serializable(), request->name());
+  if (!is_free.ok()) return call->Finish(is_free);
   auto command = std::make_shared<stelepb::Command>();
   authpb::User* user = command->mutable_auth()->mutable_user_add();
   user->set_name(request->name());

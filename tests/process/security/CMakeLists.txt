@@ -20,3 +20,5 @@ stele_python_test(stele_join_test join_test.py TIMEOUT 900 SHARDS 3 SHORT_SCALE 
 stele_python_test(stele_secure_start_test secure_start_test.py TIMEOUT 600 SHARDS 2)
 stele_python_test(stele_adoption_test adoption_test.py TIMEOUT 600 SHARDS 2)
 stele_python_test(stele_renewal_test renewal_test.py TIMEOUT 300 SHARDS 2 SHORT_SCALE 0.25)
+stele_python_test(stele_upgraded_users_test upgraded_users_test.py TIMEOUT 120 LONG
+  ARGS --release ${last_release})
