@@ -19,9 +19,7 @@ inline constexpr char kDrainSuffix[] = "@drain";
 // instance that nobody has stopped, and the history of its end.
 inline constexpr char kExpectedSuffix[] = "@expected";
 
-// The values of drains and expectations are arrays of one object, because the console of release
-// 0.6.0 takes every object under kHealthRoot for an instance. A bare object reads the same.
-inline std::string InArray(const std::string& object) { return "[" + object + "]"; }
+// The value of a drain or an expectation is an object. Release 0.7.0 stored an array of one.
 inline std::string OnlyItemOf(const std::string& value) {
   return value.starts_with("[{") && value.ends_with("}]") ? value.substr(1, value.size() - 2)
                                                           : value;

@@ -9,7 +9,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
-#include "src/stele/history/change_printer.h"
+#include "src/command/terminal.h"
 #include "src/stele/values/secrets.h"
 
 namespace stele::fleet {
@@ -71,7 +71,7 @@ std::string WithoutOutput(std::string text) {
 
 ShownValues ShownValuesFor(bool shows_secrets) {
   if (shows_secrets) return ShownValues::kAll;
-  return history::IsPersonLooking(false) ? ShownValues::kMasked : ShownValues::kNone;
+  return cli::IsPersonLooking(false) ? ShownValues::kMasked : ShownValues::kNone;
 }
 
 JobSpec ShownSpec(JobSpec spec, ShownValues shown) {

@@ -10,8 +10,6 @@
 
 namespace stele::history {
 
-using cli::IsPersonLooking;
-
 // --decode, --show-secrets, --no-values and --descriptors.
 class ViewFlags {
  public:
