@@ -20,9 +20,9 @@ class KernelTest(MembersTest):
         self.assertIn("stele::server::ClusterMember::", symbols)
         for name in "archive", "server::Follower", "server::MemberPki", "server::QuotaGate":
             self.assertFalse(f"stele::{name}::" in symbols, name)
-        self.assertIn("--initial-cluster", flags)
+        self.assertIn("--initial-cluster '", flags)
         for flag in "--follow-user", "--join-token-file", "--declared-dir", "--check-import":
-            self.assertNotIn(flag, flags)
+            self.assertFalse(f"{flag} '" in flags, flag)
 
     def test_acknowledged_writes_outlive_the_kill_of_the_leader(self):
         members = self.bootstrap(3)
