@@ -1,5 +1,6 @@
 #include "src/base/curl/client.h"
 
+#include <openssl/ssl.h>
 #include <unistd.h>
 
 #include <array>
@@ -17,6 +18,20 @@ std::size_t OnData(char* bytes, std::size_t /*one*/, std::size_t size, void* req
 int OnTick(void* request, curl_off_t /*unused*/, curl_off_t /*unused*/, curl_off_t /*unused*/,
            curl_off_t /*unused*/) {
   return static_cast<Request*>(request)->on_tick() ? 0 : 1;
+}
+
+int OnCertificate(X509_STORE_CTX* context, void* request) {
+  if (static_cast<Request*>(request)->verify_server(context)) return 1;
+  X509_STORE_CTX_set_error(context, X509_V_ERR_CERT_REJECTED);
+  return 0;
+}
+
+CURLcode OnTlsContext(CURL* /*handle*/, void* opaque, void* request) {
+  auto* const context = static_cast<SSL_CTX*>(opaque);
+  SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
+  SSL_CTX_set_cert_verify_callback(context, OnCertificate, request);
+  static_cast<Request*>(request)->prepare_tls(context);
+  return CURLE_OK;
 }
 
 // The static programs run on systems other than the one that built libcurl. Null if there is none.
@@ -64,7 +79,18 @@ Outcome Client::Perform(Request request) {
   Set(CURLOPT_NOPROGRESS, Long{0});
   Set(CURLOPT_XFERINFOFUNCTION, OnTick);
   Set(CURLOPT_XFERINFODATA, &request);
-  const CURLcode code = library_.perform(handle_);
+  CURLcode code = CURLE_OK;
+  if (request.verify_server) {
+    // Fails if libcurl has another TLS library, and nothing would check the server then.
+    code = library_.set(handle_, CURLOPT_SSL_CTX_FUNCTION, OnTlsContext);
+    Set(CURLOPT_SSL_CTX_DATA, &request);
+    Set(CURLOPT_SSL_VERIFYPEER, Long{0});
+    Set(CURLOPT_SSL_VERIFYHOST, Long{0});
+    // Neither the connection nor its session may outlive the request that verified it.
+    Set(CURLOPT_FORBID_REUSE, Long{1});
+    Set(CURLOPT_SSL_SESSIONID_CACHE, Long{0});
+  }
+  if (code == CURLE_OK) code = library_.perform(handle_);
   const char* const summary = library_.error_text(code);
   Outcome outcome = {code, HttpStatus(), summary, detail[0] != 0 ? detail.data() : summary};
   library_.reset(handle_);

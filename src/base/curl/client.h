@@ -1,6 +1,8 @@
 // Sends HTTP requests with libcurl, one at a time, and keeps the connection between them.
 #pragma once
 
+#include <openssl/types.h>
+
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -24,6 +26,9 @@ struct Request {
   // Both end the transfer by returning false. `on_tick` is called about once a second at least.
   std::function<bool(std::string_view)> on_data = {};
   std::function<bool()> on_tick = [] { return true; };
+  // If set, it alone judges the server's certificate and name.
+  std::function<bool(X509_STORE_CTX*)> verify_server = {};
+  std::function<void(SSL_CTX*)> prepare_tls = [](SSL_CTX*) {};  // only with `verify_server`
 };
 
 struct Outcome {

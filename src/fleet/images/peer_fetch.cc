@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <random>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "src/base/status_macros.h"
@@ -72,19 +71,16 @@ absl::Status PeerFetch::GetFrom(const std::string& url, const std::string& diges
     if (status.ok()) status = progress("fetching " + ShortId(digest), written, total);
     return status.ok();
   };
-  const httplib::Result result = agent->http().Get(
-      "/v1/images/blob?digest=" + digest,
-      [&](const httplib::Response& head) {
-        const bool has_it =
-            head.status == 200 && absl::SimpleAtoi(head.get_header_value("Content-Length"), &total);
-        status = has_it ? blobs_.CheckRoom(total)
-                        : absl::UnknownError(absl::StrCat("HTTP status ", head.status));
-        return status.ok();
-      },
-      [&](const char* data, size_t size) {
-        return pending.append(data, size).size() < kWrittenAtOnce || flush();
-      });
-  if (status.ok() && !result) status = agent->Failure(result.error());
+  const auto take = [&](std::string_view bytes) {
+    if (written == 0 && pending.empty()) {
+      total = agent->ContentLength();
+      status =
+          total < 0 ? absl::UnknownError("it does not tell the size") : blobs_.CheckRoom(total);
+    }
+    return status.ok() && (pending.append(bytes).size() < kWrittenAtOnce || flush());
+  };
+  const auto called = agent->Call({.path = "/v1/images/blob?digest=" + digest, .on_data = take});
+  status.Update(called.status());
   if (status.ok() && flush()) return blobs_.Commit(scratch, digest);
   unlink(scratch.c_str());
   return status;

@@ -1,7 +1,7 @@
 # What `stele` and the agent both need to transfer volumes.
 stele_library(stele_fleet_calls
   SOURCES agent_client.cc backup_catalog.cc tar.cc
-  LIBS stele_command stele_fleet_store stele_system PkgConfig::HTTPLIB)
+  LIBS stele_command stele_curl stele_fleet_store stele_system)
 stele_library(stele_fleet_tree SOURCES tree_receiver.cc tree_sender.cc tree_stream.cc
               LIBS stele_system)
 # The agent's side.

@@ -2,6 +2,7 @@
 
 #include <netinet/tcp.h>
 #include <openssl/pem.h>
+#include <sys/socket.h>
 
 #include <csignal>
 #include <utility>
@@ -24,6 +25,17 @@ std::string CertificateIdOf(X509* certificate) {
   char* text = nullptr;
   const auto size = static_cast<size_t>(BIO_get_mem_data(pem.get(), &text));
   return Sha256Hex({text, size});
+}
+
+int ProbeWhileSilent(void* /*data*/, curl_socket_t socket, curlsocktype /*purpose*/) {
+  const auto set = [socket](int level, int option, int value) {
+    setsockopt(socket, level, option, &value, sizeof(value));
+  };
+  set(SOL_SOCKET, SO_KEEPALIVE, 1);
+  set(IPPROTO_TCP, TCP_KEEPIDLE, 5);
+  set(IPPROTO_TCP, TCP_KEEPINTVL, 5);
+  set(IPPROTO_TCP, TCP_USER_TIMEOUT, 20'000);
+  return CURL_SOCKOPT_OK;
 }
 
 }  // namespace
@@ -68,44 +80,81 @@ absl::StatusOr<std::unique_ptr<AgentClient>> AgentClient::For(const std::string&
                                                               const std::string& secret) {
   if (url.empty()) return absl::UnavailableError("its agent has --http-listen off");
   const size_t hash = url.find('#');
-  auto agent = std::make_unique<AgentClient>(url.substr(0, hash));
+  std::unique_ptr<AgentClient> agent(new AgentClient);
+  agent->url_ = url.substr(0, hash);
+  agent->secret_ = secret;
   if (hash != std::string::npos) agent->certificate_id_ = url.substr(hash + 1);
-  if (!agent->http_.is_valid()) return absl::UnavailableError("its agent has an unusable URL");
-  if (url.starts_with("https:")) {
-    const absl::Status secured = agent->UseTls(flags);
-    if (!secured.ok()) return absl::UnavailableError(secured.message());
-  }
-  agent->http_.set_connection_timeout(5);
-  agent->http_.set_read_timeout(60);
-  agent->http_.set_tcp_nodelay(true);
-  agent->http_.set_bearer_token_auth(secret);
+  const absl::StatusOr<client::Endpoint> endpoint = client::ParseEndpoint(agent->url_);
+  if (!endpoint.ok()) return absl::UnavailableError("its agent has an unusable URL");
+  agent->host_ = endpoint->Host();
+  auto http = curl::Client::Create();
+  if (!http.ok()) return absl::UnavailableError(http.status().message());
+  agent->http_ = *std::move(http);
+  if (!url.starts_with("https:")) return agent;
+  const auto files = client::TlsFiles::Read(
+      {.ca_file = flags.cacert,
+       .certificate_file = "",
+       .key_file = "",
+       .skip_verify = flags.insecure_skip_tls_verify || !agent->certificate_id_.empty()});
+  if (!files.ok()) return absl::UnavailableError(files.status().message());
+  agent->files_ = *files;
   return agent;
 }
 
-void AgentClient::DetectDeadHost() {
-  std::signal(SIGPIPE, SIG_IGN);  // OpenSSL would raise it for the lost connection
-  http_.set_socket_options([](socket_t socket) {
-    const auto set = [socket](int level, int option, int value) {
-      setsockopt(socket, level, option, &value, sizeof(value));
+absl::StatusOr<std::string> AgentClient::Call(const AgentCall& call) {
+  constexpr size_t kMaxResponse = 64 << 20;
+  curl::Request request = {.url = url_ + call.path,
+                           .headers = {"Authorization: Bearer " + secret_},
+                           .stall = call.silence};
+  http_->Set(CURLOPT_PROXY, "");
+  http_->Set(CURLOPT_CONNECTTIMEOUT, 5L);
+  http_->Set(CURLOPT_FORBID_REUSE, 1L);  // an agent takes one request on each connection
+  if (detects_dead_host_) http_->Set(CURLOPT_SOCKOPTFUNCTION, ProbeWhileSilent);
+  if (call.body) {
+    request.headers.emplace_back("Content-Type: application/octet-stream");
+    request.headers.emplace_back("Expect:");
+    http_->Set(CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(call.body->size()));
+    http_->Set(CURLOPT_POSTFIELDS, call.body->empty() ? "" : call.body->data());
+  }
+  absl::Status verdict;
+  if (files_ != nullptr) {
+    request.verify_server = [&](X509_STORE_CTX* context) {
+      verdict = Verify(context);
+      return verdict.ok();
     };
-    set(SOL_SOCKET, SO_KEEPALIVE, 1);
-    set(IPPROTO_TCP, TCP_KEEPIDLE, 5);
-    set(IPPROTO_TCP, TCP_KEEPINTVL, 5);
-    set(IPPROTO_TCP, TCP_USER_TIMEOUT, 20'000);
-  });
+  }
+  std::string response;
+  bool was_ended = false;
+  request.on_data = [&](std::string_view bytes) {
+    if (!call.on_data || http_->HttpStatus() != 200) {
+      return response.append(bytes).size() <= kMaxResponse;
+    }
+    was_ended = !call.on_data(bytes);
+    return !was_ended;
+  };
+  request.on_tick = [this] { return !is_cancelled_; };
+  const curl::Outcome outcome = http_->Perform(std::move(request));
+  if (outcome.code != CURLE_OK && !was_ended) {
+    return absl::UnavailableError(
+        absl::StrCat("cannot read from ", url_, " (",
+                     verdict.ok() ? outcome.summary : std::string(verdict.message()), ")"));
+  }
+  if (outcome.http_status == 200) return response;
+  absl::StripAsciiWhitespace(&response);
+  if (response.empty()) response = absl::StrCat("HTTP status ", outcome.http_status);
+  return outcome.http_status == 404 ? absl::NotFoundError(response) : absl::UnknownError(response);
 }
 
-absl::Status AgentClient::RunTransfer(const OnFrame& on_frame, const std::string& path) {
-  int code = 0;
+absl::StatusOr<std::string> AgentClient::CallForFrames(AgentCall call, const OnFrame& on_frame) {
+  bool has_begun = false;
   std::string pending;
-  std::optional<absl::Status> outcome;
-  const auto on_head = [&code](const httplib::Response& head) { return (code = head.status) != 0; };
-  const auto on_data = [&](const char* data, size_t size) {
-    pending.append(data, size);
-    if (code != 200) return pending.size() < kMaxExecBody;
+  std::optional<absl::StatusOr<std::string>> outcome;
+  call.on_data = [&](std::string_view bytes) {
+    has_begun = true;
+    pending += bytes;
     while (const auto frame = outcome ? std::nullopt : TakeFrame(pending)) {
       if (frame->first == FrameKind::kExitCode) {
-        outcome = absl::OkStatus();
+        outcome = frame->second;
       } else if (frame->first == FrameKind::kFailure) {
         outcome = absl::UnknownError(frame->second);
       } else if (absl::Status taken = on_frame(frame->first, frame->second); !taken.ok()) {
@@ -114,44 +163,27 @@ absl::Status AgentClient::RunTransfer(const OnFrame& on_frame, const std::string
     }
     return !outcome;
   };
-  http_.set_read_timeout(15L * 60);  // an agent says nothing while it syncs a file system
-  const httplib::Result result = http_.Get(path, on_head, on_data);
+  const absl::Status called = Call(call).status();
   if (outcome) return *outcome;
-  if (code == 0) return Failure(result.error());
-  return absl::UnavailableError(code == 200 ? "the connection was lost"
-                                            : absl::StripAsciiWhitespace(pending));
+  return called.ok() || has_begun ? absl::AbortedError("the connection was lost") : called;
 }
 
-absl::Status AgentClient::Failure(httplib::Error error) const {
-  const std::string cause =
-      verdict_.ok() ? httplib::to_string(error) : std::string(verdict_.message());
-  return absl::UnavailableError(absl::StrCat("cannot read from ", url_, " (", cause, ")"));
+absl::Status AgentClient::RunTransfer(const OnFrame& on_frame, const std::string& path) {
+  return CallForFrames({.path = path, .silence = kLongAgentSilence}, on_frame).status();
 }
 
-absl::Status AgentClient::UseTls(const cli::GlobalFlags& flags) {
-  STELE_TRY_ASSIGN(const client::Endpoint endpoint, client::ParseEndpoint(url_));
-  STELE_TRY_ASSIGN(files_, client::TlsFiles::Read({.ca_file = flags.cacert,
-                                                   .certificate_file = "",
-                                                   .key_file = "",
-                                                   .skip_verify = flags.insecure_skip_tls_verify ||
-                                                                  !certificate_id_.empty()}));
-  host_ = endpoint.Host();
-  http_.enable_server_certificate_verification(false);
-  SSL_CTX_set_verify(http_.ssl_context(), SSL_VERIFY_PEER, nullptr);
-  SSL_CTX_set_cert_verify_callback(http_.ssl_context(), Verify, this);
-  return absl::OkStatus();
+void AgentClient::DetectDeadHost() {
+  std::signal(SIGPIPE, SIG_IGN);  // OpenSSL would raise it for the lost connection
+  detects_dead_host_ = true;
 }
 
-int AgentClient::Verify(X509_STORE_CTX* context, void* data) {
-  auto& self = *static_cast<AgentClient*>(data);
-  if (self.certificate_id_.empty()) {
-    self.verdict_ = self.files_->VerifyServer(X509_STORE_CTX_get0_untrusted(context), self.host_);
-  } else if (self.certificate_id_ != CertificateIdOf(X509_STORE_CTX_get0_cert(context))) {
-    self.verdict_ =
-        absl::UnauthenticatedError("its certificate is not the one in the host's record");
+absl::Status AgentClient::Verify(X509_STORE_CTX* context) const {
+  if (certificate_id_.empty()) {
+    return files_->VerifyServer(X509_STORE_CTX_get0_untrusted(context), host_);
   }
-  if (!self.verdict_.ok()) X509_STORE_CTX_set_error(context, X509_V_ERR_CERT_REJECTED);
-  return self.verdict_.ok() ? 1 : 0;
+  if (certificate_id_ == CertificateIdOf(X509_STORE_CTX_get0_cert(context)))
+    return absl::OkStatus();
+  return absl::UnauthenticatedError("its certificate is not the one in the host's record");
 }
 
 }  // namespace stele::fleet

@@ -1,12 +1,15 @@
 // Calls to an agent's HTTP server, with a ticket from the store (model/log_ticket.h).
 #pragma once
 
-#include <httplib.h>
-
+#include <atomic>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <string>
+#include <string_view>
 
 #include "absl/status/statusor.h"
+#include "src/base/curl/client.h"
 #include "src/client/session.h"
 #include "src/client/tls_files.h"
 #include "src/command/session.h"
@@ -36,6 +39,18 @@ absl::StatusOr<Ticket> TakeTicket(cli::Session& session, const std::string& job,
 // making, the URL is https, and has the certificate's ID after a `#`.
 std::string UrlOfAgent(const FleetState& state, const std::string& host);
 
+struct AgentCall {
+  std::string path;
+  std::optional<std::string_view> body = {};  // makes it a POST
+  absl::Duration silence = absl::Minutes(1);  // after which it fails; zero: never
+  // Gets the response in pieces if its status is 200. False ends the call without an error.
+  std::function<bool(std::string_view)> on_data = {};
+};
+
+// An agent says nothing while it pulls an image, checks a layer or syncs a file system.
+inline constexpr absl::Duration kLongAgentSilence = absl::Minutes(15);
+
+// Makes one call at a time. Only Cancel is thread-safe.
 class AgentClient {
  public:
   // Errors are Unavailable.
@@ -43,30 +58,38 @@ class AgentClient {
                                                           const cli::GlobalFlags& flags,
                                                           const std::string& secret);
 
-  explicit AgentClient(const std::string& url) : url_(url), http_(url) {}
+  // Returns the response, unless `on_data` took it. The agent's refusal is NotFound for the status
+  // 404, and Unknown for any other. Unavailable: there was no response, or only a part of it.
+  absl::StatusOr<std::string> Call(const AgentCall& call);
+  // The response is a series of frames that ends with kExitCode or kFailure. Returns the text of
+  // kExitCode, and `on_frame` gets the others. Its error ends the call. Aborted: the frames ended
+  // early.
+  using OnFrame = std::function<absl::Status(FrameKind, const std::string&)>;
+  absl::StatusOr<std::string> CallForFrames(AgentCall call, const OnFrame& on_frame);
+  // Has the agent do what the ticket's Transfer says.
+  absl::Status RunTransfer(const OnFrame& on_frame, const std::string& path = "/v1/transfer");
 
-  httplib::Client& http() { return http_; }
+  // For `on_data`. Negative if the agent does not tell.
+  int64_t ContentLength() const { return http_->ContentLength(); }
   // Calls then fail if the host's kernel is silent for 20 s, however long the agent may take.
   // The process ignores SIGPIPE from then on.
   void DetectDeadHost();
-  // Has the agent do what the ticket's Transfer says. The response is a series of frames that ends
-  // with kExitCode or kFailure, and `on_frame` gets the others. Its error ends the call.
-  using OnFrame = std::function<absl::Status(FrameKind, const std::string&)>;
-  absl::Status RunTransfer(const OnFrame& on_frame, const std::string& path = "/v1/transfer");
-  // For a call that had no answer.
-  absl::Status Failure(httplib::Error error) const;
+  // Fails the running call within about a second, and all later ones.
+  void Cancel() { is_cancelled_ = true; }
 
  private:
-  // Verifies an agent's certificate like a member's. httplib would accept a common name.
-  absl::Status UseTls(const cli::GlobalFlags& flags);
-  static int Verify(X509_STORE_CTX* context, void* data);
+  AgentClient() = default;
+  // Verifies an agent's certificate like a member's. libcurl would accept a common name.
+  absl::Status Verify(X509_STORE_CTX* context) const;
 
-  const std::string url_;
-  std::shared_ptr<const client::TlsFiles> files_;
+  std::unique_ptr<curl::Client> http_;
+  std::string url_;
+  std::string secret_;
+  std::shared_ptr<const client::TlsFiles> files_;  // null without TLS
   std::string host_;
   std::string certificate_id_;
-  absl::Status verdict_;
-  httplib::Client http_;
+  bool detects_dead_host_ = false;
+  std::atomic<bool> is_cancelled_ = false;
 };
 
 }  // namespace stele::fleet

@@ -1,4 +1,3 @@
-pkg_check_modules(HTTPLIB REQUIRED IMPORTED_TARGET cpp-httplib>=0.11)
 stele_library(stele_fleet_cli
   SOURCES commands.cc events.cc events_command.cc
           exec_command.cc fleet_access.cc host_commands.cc job_commands.cc job_report.cc
@@ -10,7 +9,7 @@ stele_library(stele_fleet_cli
           image_files.cc project_flags.cc release_runner.cc project_rollback.cc
           job_secrets.cc needed_grants.cc readable_fleet.cc volume_list.cc
   LIBS stele_command stele_discovery stele_fleet_store stele_fleet_compose stele_fleet_calls
-       stele_fleet_reboot stele_fleet_health stele_fleet_update stele_supervisor PkgConfig::HTTPLIB
+       stele_fleet_reboot stele_fleet_health stele_fleet_update stele_supervisor
        stele_fleet_gzip stele_fleet_pem stele_console stele_service_commands
        stele_history_plans stele_values)
 stele_optimize(0 stele_fleet_cli)

@@ -7,7 +7,6 @@
 #include <cstdio>
 #include <thread>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "src/base/status_macros.h"
@@ -24,8 +23,6 @@
 
 namespace stele::fleet {
 namespace {
-
-constexpr char kBinary[] = "application/octet-stream";
 
 // Passes each key on as it is typed, including Ctrl-C.
 class RawTerminal {
@@ -50,13 +47,9 @@ class RawTerminal {
 absl::Status SendInput(AgentClient& agent, const std::string& query, std::string bytes,
                        const std::stop_token& stop) {
   do {
-    const httplib::Result result = agent.http().Post("/v1/exec/input" + query, bytes, kBinary);
-    if (!result) return agent.Failure(result.error());
+    STELE_TRY_ASSIGN(const std::string response, agent.Call({"/v1/exec/input" + query, bytes}));
     size_t taken = 0;
-    if (result->status == 404) return absl::NotFoundError("");
-    if (result->status != 200 || !absl::SimpleAtoi(result->body, &taken)) {
-      return absl::UnavailableError(result->body);
-    }
+    if (!absl::SimpleAtoi(response, &taken)) return absl::UnavailableError(response);
     bytes.erase(0, taken);
   } while (!bytes.empty() && !stop.stop_requested());
   return absl::OkStatus();
@@ -88,47 +81,27 @@ absl::StatusOr<int> Converse(AgentClient& output, AgentClient& input, const Exec
   std::optional<RawTerminal> terminal;
   absl::Status input_failure;
   std::jthread forwarder;
-  absl::StatusOr<int> outcome =
-      absl::UnavailableError("the connection was lost; the command may still run");
   const auto take = [&](FrameKind kind, const std::string& data) {
-    int code = 0;
     if (kind == FrameKind::kOutput) cli::WriteRaw(data);
     if (kind == FrameKind::kErrors) std::fwrite(data.data(), 1, data.size(), stderr);
-    if (kind == FrameKind::kFailure) outcome = absl::UnavailableError(data);
-    if (kind == FrameKind::kExitCode && absl::SimpleAtoi(data, &code)) outcome = code;
-    if (kind != FrameKind::kStarted) return;
+    if (kind != FrameKind::kStarted) return absl::OkStatus();
     if (request.has_terminal && request.has_input) terminal.emplace();
     forwarder = std::jthread([&](const std::stop_token& stop) {
       input_failure = ForwardInput(input, request, stop);
-      if (!input_failure.ok()) output.http().stop();
+      if (!input_failure.ok()) output.Cancel();
     });
+    return absl::OkStatus();
   };
-  int status = 0;
-  std::string pending;
-  httplib::Request call;
-  call.method = "POST";
-  call.path = "/v1/exec";
-  call.body = Encode(request);
-  call.set_header("Content-Type", kBinary);
-  call.response_handler = [&status](const httplib::Response& response) {
-    return (status = response.status) != 0;
-  };
-  call.content_receiver = [&](const char* data, size_t size, uint64_t /*offset*/,
-                              uint64_t /*total*/) {
-    pending.append(data, size);
-    if (status != 200) return pending.size() < kMaxExecBody;
-    while (const auto frame = TakeFrame(pending)) take(frame->first, frame->second);
-    return true;
-  };
-  output.http().set_read_timeout(20L * 24 * 3600);
-  const httplib::Result result = output.http().send(call);
+  const absl::StatusOr<std::string> ended =
+      output.CallForFrames({"/v1/exec", Encode(request), absl::ZeroDuration()}, take);
   forwarder = {};
-  if (status == 0) return output.Failure(result.error());
-  if (status == 405) return absl::UnavailableError("its agent is too old for this; upgrade it");
-  if (status != 200) return absl::UnavailableError(absl::StripAsciiWhitespace(pending));
-  if (input_failure.ok()) return outcome;
-  return absl::UnavailableError(
-      absl::StrCat("the command did not get all its input: ", input_failure.message()));
+  if (!input_failure.ok()) {
+    return absl::UnavailableError(
+        absl::StrCat("the command did not get all its input: ", input_failure.message()));
+  }
+  if (int code = 0; ended.ok() && absl::SimpleAtoi(*ended, &code)) return code;
+  if (!ended.ok() && !absl::IsAborted(ended.status())) return ended.status();
+  return absl::UnavailableError("the connection was lost; the command may still run");
 }
 
 // The instance of that name, or else the job's ready one in the lowest slot.

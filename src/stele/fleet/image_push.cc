@@ -33,10 +33,7 @@ absl::Status PushFailure(const std::string& what, const Strings& failures) {
 
 absl::StatusOr<std::string> PostTo(AgentClient& agent, const std::string& path,
                                    const std::string& body) {
-  const httplib::Result result = agent.http().Post(path, body, "application/octet-stream");
-  if (!result) return agent.Failure(result.error());
-  if (result->status == 200) return result->body;
-  return absl::UnknownError(absl::StripAsciiWhitespace(result->body));
+  return agent.Call({path, body, kLongAgentSilence});
 }
 
 // An agent allows a request 10 s, and takes one on each connection. So the pieces follow the speed
@@ -167,7 +164,6 @@ absl::Status ImagePush::SendTo(const Host& host, const ArchivedImage& image) con
   STELE_TRY_ASSIGN(const auto agent, AgentClient::For(UrlOfAgent(*state_, host.name),
                                                       session_->flags(), ticket_.secret));
   agent->DetectDeadHost();
-  agent->http().set_read_timeout(15L * 60);  // it checks a whole layer after its last piece
   Json sizes = Json::object();
   for (const auto& [digest, file] : image.parts) sizes[digest] = std::filesystem::file_size(file);
   STELE_TRY_ASSIGN(const std::string answer, PostTo(*agent, "/v1/images/missing", JsonText(sizes)));
@@ -237,7 +233,6 @@ absl::StatusOr<VolumeDifference> ImagePush::Compare(const std::string& job, cons
   STELE_TRY_ASSIGN(const auto agent, AgentClient::For(UrlOfAgent(*state_, volume.host),
                                                       session_->flags(), ticket_.secret));
   agent->DetectDeadHost();
-  agent->http().set_read_timeout(15L * 60);
   STELE_TRY_ASSIGN(
       const std::string answer,
       PostTo(*agent, absl::StrCat("/v1/images/covered?volume=", volume.name, "&job=", job),

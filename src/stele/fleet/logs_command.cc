@@ -114,9 +114,6 @@ class LogReader {
   // instance has no container.
   absl::Status Read(const LogSource& source, const LogsFlags& flags, int64_t& lines) const {
     STELE_TRY_ASSIGN(const auto agent, AgentClient::For(source.url, session_.flags(), secret_));
-    if (flags.follow) agent->http().set_read_timeout(20L * 24 * 3600);
-    if (flags.kept != nullptr) agent->http().set_read_timeout(5);
-    int code = 0;
     int64_t seen = 0;
     std::string pending;
     const auto take_line = [&](size_t size, size_t separator) {
@@ -124,23 +121,20 @@ class LogReader {
       lines = std::max(lines, seen);
       pending.erase(0, size + separator);
     };
-    const httplib::Result result = agent->http().Get(
-        absl::StrCat("/v1/logs?job=", source.job, "&instance=", source.instance,
-                     "&tail=", flags.tail, "&follow=", flags.follow),
-        [&code](const httplib::Response& response) { return (code = response.status) != 0; },
-        [&](const char* data, size_t size) {
-          pending.append(data, size);
-          for (size_t end = 0; code == 200 && (end = pending.find('\n')) != std::string::npos;) {
-            take_line(end, 1);
-          }
-          if (code == 200 && pending.size() > kMaxLogLine) take_line(pending.size(), 0);
-          return pending.size() <= kMaxLogLine;
-        });
-    if (code == 200 && !pending.empty()) take_line(pending.size(), 0);
-    if (!result) return agent->Failure(result.error());
-    if (code == 200) return absl::OkStatus();
-    pending.resize(std::min(pending.size(), pending.find('\n')));
-    return code == 404 ? absl::NotFoundError(pending) : absl::UnavailableError(pending);
+    AgentCall call = {absl::StrCat("/v1/logs?job=", source.job, "&instance=", source.instance,
+                                   "&tail=", flags.tail, "&follow=", flags.follow)};
+    if (flags.follow) call.silence = absl::ZeroDuration();
+    if (flags.kept != nullptr) call.silence = absl::Seconds(5);
+    call.on_data = [&](std::string_view bytes) {
+      pending += bytes;
+      for (size_t end = 0; (end = pending.find('\n')) != std::string::npos;) take_line(end, 1);
+      if (pending.size() > kMaxLogLine) take_line(pending.size(), 0);
+      return true;
+    };
+    const absl::Status status = agent->Call(call).status();
+    if (!pending.empty()) take_line(pending.size(), 0);
+    return {absl::IsUnknown(status) ? absl::StatusCode::kUnavailable : status.code(),
+            status.message().substr(0, status.message().find('\n'))};
   }
 
  private:

@@ -21,13 +21,9 @@ absl::StatusOr<bool> DiffersOn(cli::Session& session, const FleetState& state, c
                    AgentClient::For(UrlOfAgent(state, host.name), session.flags(), ticket.secret));
   PrintStep(absl::StrCat(job.name, ": pulling ", job.current.spec.container.image));
   agent->DetectDeadHost();
-  agent->http().set_read_timeout(15L * 60);
-  const httplib::Result result = agent->http().Get("/v1/image?job=" + job.name);
-  if (!result) return agent->Failure(result.error());
-  if (result->status == 404) return absl::UnimplementedError("the agent is too old");
-  const absl::string_view answer = absl::StripAsciiWhitespace(result->body);
-  if (result->status != 200) return absl::UnavailableError(answer);
-  return answer != job.current.images.at(host.arch);
+  STELE_TRY_ASSIGN(const std::string answer, agent->Call({.path = "/v1/image?job=" + job.name,
+                                                          .silence = kLongAgentSilence}));
+  return absl::StripAsciiWhitespace(answer) != job.current.images.at(host.arch);
 }
 
 }  // namespace

@@ -52,12 +52,8 @@ class ArchiveUpload {
   absl::Status Post(size_t offset, const std::string& piece) const {
     STELE_TRY_ASSIGN(const auto agent, tickets_.ClientFor(host_));
     for (int attempts = 3;;) {
-      const httplib::Result result = agent->http().Post(
-          absl::StrCat("/v1/transfer/input?offset=", offset), piece, "application/octet-stream");
-      if (result && result->status == 200) return absl::OkStatus();
-      if (--attempts > 0) continue;
-      return result ? absl::UnknownError(absl::StripAsciiWhitespace(result->body))
-                    : agent->Failure(result.error());
+      const auto sent = agent->Call({absl::StrCat("/v1/transfer/input?offset=", offset), piece});
+      if (sent.ok() || --attempts == 0) return sent.status();
     }
   }
 

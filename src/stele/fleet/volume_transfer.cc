@@ -303,7 +303,7 @@ absl::Status TransferTickets::Run(const std::string& host,
   std::thread watchdog([&, guards = Guards()] {
     while (!is_over.WaitForNotificationWithTimeout(absl::Seconds(1))) {
       const absl::StatusOr<Outcome> checked = CommitTransaction(lease_->client(), {guards});
-      if (!lease_->Failure().ok() || (checked.ok() && !checked->succeeded)) (*agent)->http().stop();
+      if (!lease_->Failure().ok() || (checked.ok() && !checked->succeeded)) (*agent)->Cancel();
     }
   });
   StepDisplay display;
