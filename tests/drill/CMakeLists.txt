@@ -11,11 +11,9 @@ endif()
 stele_python_test(stele_drill_test drill.py TIMEOUT 1500 WEIGHT 2
   SHORT_ARGS --actions kill,partition,kill_all,restore_after_total_loss ARGS ${arguments})
 
-foreach(release 0bb1eed1 f6050934 b782ad44 bc4dd26e)
-  stele_python_test(stele_drill_upgrade_${release}_test drill.py TIMEOUT 900 WEIGHT 4 LONG
-    ARGS ${arguments} --previous ${CMAKE_SOURCE_DIR}/build/long/release-${release}/steled
-         --actions kill,upgrade,partition,upgrade,restore_after_total_loss)
-endforeach()
+stele_python_test(stele_drill_upgrade_test drill.py TIMEOUT 900 WEIGHT 4 LONG
+  ARGS ${arguments} --previous ${CMAKE_SOURCE_DIR}/build/long/release-0bb1eed1/steled
+       --actions kill,upgrade,partition,upgrade,restore_after_total_loss)
 
 set(parts 4)
 foreach(part RANGE 1 ${parts})

@@ -20,7 +20,7 @@ from waiting import eventually
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
 CHART = "contrib/helm/stele"
-RELEASED = "f6050934"  # 0.6.0
+RELEASED = "0bb1eed1"  # 0.7.0
 PATIENCE_S = 300
 SMALL = ["image.repository=localhost/stele", "resources.requests.cpu=10m",
          "resources.requests.memory=32Mi", "startupProbe.periodSeconds=1",
@@ -298,6 +298,6 @@ if __name__ == "__main__":
     NODE = Node(SCRATCH, SOURCE / "build")
     (ARCHIVE,) = SCRATCH.glob("*.oci.tar")
     NODE.start(ARCHIVE, "localhost/stele:" + ARCHIVE.name.split("-")[1])
-    NODE.add_image("localhost/stele:0.6.0", [SOURCE / f"build/long/release-{RELEASED}" / each
+    NODE.add_image("localhost/stele:0.7.0", [SOURCE / f"build/long/release-{RELEASED}" / each
                                              for each in ("steled", "stele")])
     unittest.main(argv=[sys.argv[0], "-v", *sys.argv[4:]])

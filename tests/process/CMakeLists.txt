@@ -28,7 +28,6 @@ function(stele_python_test name script)
 endfunction()
 
 # From tools/references/build_release.
-set(release_0_2 ${CMAKE_SOURCE_DIR}/build/long/release-1c18fb1/steled)
 set(release_0_3 ${CMAKE_SOURCE_DIR}/build/long/release-44ed22e/steled)
 set(last_release ${CMAKE_SOURCE_DIR}/build/long/release-0bb1eed1/steled)
 

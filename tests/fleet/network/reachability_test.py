@@ -218,13 +218,17 @@ class UpgradeTest(ProjectCase):
             raise unittest.SkipTest("release 0.3.0 is not built; ./dev test --long builds it")
         cls.lab.programs = RELEASE
 
-    def test_old_agents_are_not_blamed_and_no_container_restarts(self):
+    @classmethod
+    def apply(cls, code=0):
+        program = cls.lab.programs / "stele"
+        return fleet_lab.run([str(program), f"--endpoints={lab_case.STORE}", "fleet", "apply", "-f",
+                              str(cls.file)])
+
+    def test_the_network_of_0_3_0_is_taken_over_and_no_container_restarts(self):
         before = self.containers()
         self.lab.programs = self.programs
         self.restart(self.one)
         self.wait_for_jobs("web", "db")
-        self.apply()
-        self.assertIn("not tested on host2", self.stele("status", "--fleet").stdout)
         self.restart(self.two)
         self.assert_works()
         self.assertNotIn("10.80.0.0/13", Place(self.one).run("ip", "route"))

@@ -12,7 +12,7 @@ from volume_case import wait_until
 
 from fleet_workshop import Workshop  # lab_case has extended the path
 
-LAST_RELEASE = ROOT / "build/long/release-f6050934"
+LAST_RELEASE = ROOT / "build/long/release-0bb1eed1"
 QUICK = ["--init", "--update-monitor=0s"]
 
 
@@ -171,7 +171,7 @@ class UpgradeTest(DeployCase):
     @classmethod
     def prepare_store(cls):
         if not (LAST_RELEASE / "stele-agent").exists():
-            raise unittest.SkipTest("release 0.6.0 is not built; ./dev test --long builds it")
+            raise unittest.SkipTest("release 0.7.0 is not built; ./dev test --long builds it")
         cls.host_flags = [[], []]
         cls.lab.programs = LAST_RELEASE
 

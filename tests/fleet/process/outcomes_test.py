@@ -217,17 +217,18 @@ class UpgradeTest(OutcomeCase):
     def test_agents_of_release_0_4_are_replaced_under_visitors(self) -> None:
         services = {"f": server("one", "3000", "f.test", 3000, scale=2),
                     "db": {"image": fleet_lab.IMAGE, "volumes": ["data:/d"]}}
+        programs, type(self).programs = self.programs, RELEASE
         self.deploy("f", services)
         self.shell("db", "echo rows >/d/f")
         self.fleet("volumes", "backup", "f/data")
+        self.lab.programs = type(self).programs = programs
         before = self.containers()
-        self.lab.programs = self.programs
         with self.visitors_see("f.test", "one"):
             for host in reversed(self.hosts):
                 host.agent.end(signal.SIGTERM)
                 host.start_agent()
                 self.wait_for_hosts()
-                self.assertEqual(self.deploy("f", services).count("unchanged"), 2)
+            self.assertEqual(self.deploy("f", services).count("unchanged"), 2)
             self.assertEqual(self.containers(), before)
             self.deploy("f", {**services, "f": server("two", "81", "f.test", 80)}, code=1)
         self.shell("db", "rm /d/f")

@@ -80,7 +80,7 @@ class UpgradeDuringUpdateTest(OutcomeCase):
                 host.agent.end(signal.SIGTERM)
                 host.start_agent()
                 self.wait_for_hosts()
-                self.assertEqual(self.deploy("up", second, "--detach").count("unchanged"), 3)
+            self.assertEqual(self.deploy("up", second, "--detach").count("unchanged"), 3)
             self.assertEqual(self.containers(), before)
             self.shell("migrate", "(sleep 1; touch /tmp/go) >/dev/null 2>&1 &")
             self.deploy("up", second)

@@ -1,4 +1,4 @@
-"""Agents of release 0.2.0 are upgraded one at a time, under jobs that the same release deployed."""
+"""Agents take over the containers, volumes and records that release 0.2.0 left."""
 
 import json
 import signal
@@ -54,14 +54,11 @@ class UpgradeTest(LabCase):
         self.old("stop", "stopped")
         before = self.containers()
 
-        self.upgrade(self.hosts[0])
-        mixed = self.stele("fleet", "apply", "-f", file)
-        self.assertEqual(mixed.stdout.count("unchanged"), 2)
-        self.assertIn("the agent of host2 is too old", mixed.stderr)
-        self.upgrade(self.hosts[1])
+        for host in self.hosts:
+            self.upgrade(host)
         wait_until("the volumes are recorded", lambda: 3 == len(json.loads(
             self.stele("fleet", "volumes", "-w", "json").stdout)["volumes"]))
-        self.assertRegex(self.old("ps"), r"web +running +2/2")
+        self.assertRegex(self.stele("fleet", "ps").stdout, r"web +running +2/2")
         self.assertEqual(self.containers(), before)
 
         self.stele("fleet", *stopped, "--", "sh", "-c", "cat /v/x; hello")

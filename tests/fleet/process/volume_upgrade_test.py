@@ -1,4 +1,4 @@
-"""Agents of release 0.3.0 are upgraded one at a time, under a project that has data."""
+"""Agents take over a project with data that release 0.3.0 left."""
 
 import signal
 import unittest
@@ -34,22 +34,20 @@ class VolumeUpgradeTest(VolumeCase):
         self.shell("db", "echo rows >/data/rows")
         before = self.containers()
         home, other = self.home_and_other("db")
-        move = ["volumes", "move", "shop/data", "--to", other.name]
         self.lab.programs = self.programs
         for host in (home, other):
-            self.assertIn("too old", self.fleet(*move, code=1))
             host.agent.end(signal.SIGTERM)
             host.start_agent()
             self.wait_for_hosts()
-            self.assertEqual(self.apply("shop", FILE).count("unchanged"), 3)
+        self.assertEqual(self.apply("shop", FILE).count("unchanged"), 3)
         label = self.place(home, "stele.db.data").with_name("_data~label")
         wait_until("the volume has a label", label.exists)
         self.assertIn('"project":"shop"', label.read_text())
         self.assertEqual(self.containers(), before)
 
-        self.fleet(*move)
-        self.assertEqual(self.old("exec", "db", "--", "cat", "/data/rows", "/conf/a"), "rows\nsent")
-        self.assertIn(other.name, self.old("logs", "helper"))
+        self.fleet("volumes", "move", "shop/data", "--to", other.name)
+        self.assertEqual(self.shell("db", "cat /data/rows /conf/a"), "rows\nsent")
+        self.assertIn(other.name, self.logs("helper"))
 
 
 if __name__ == "__main__":

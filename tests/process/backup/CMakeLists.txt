@@ -25,4 +25,4 @@ stele_python_test(stele_archive_total_loss_test total_loss_test.py TIMEOUT 600 W
 stele_python_test(stele_archive_upgrade_test upgrade_test.py TIMEOUT 180 LONG
   ARGS --release ${last_release})
 stele_python_test(stele_archive_going_back_test going_back_test.py TIMEOUT 180 LONG
-  ARGS --release ${CMAKE_SOURCE_DIR}/build/long/release-bc4dd26e/steled)
+  ARGS --release ${last_release})

@@ -1,6 +1,6 @@
-"""Release 0.4.0 reads and continues an archive that this release left without a quorum.
+"""The previous release reads and continues an archive that this release left without a quorum.
 
-usage: going_back_test.py --release STELED_OF_0.4.0 --server STELED
+usage: going_back_test.py --release STELED --server STELED
 """
 
 import pathlib

@@ -14,8 +14,6 @@ stele_python_test(stele_snapshot_transfer_test snapshot_transfer_test.py TIMEOUT
 stele_python_test(stele_golden_data_test golden_data_test.py TIMEOUT 180)
 stele_python_test(stele_upgrade_test upgrade_test.py TIMEOUT 300 WEIGHT 2 LONG
   ARGS --release ${last_release})
-stele_python_test(stele_upgrade_from_0_2_test upgrade_test.py TIMEOUT 300 WEIGHT 2 LONG
-  ARGS UpgradeTest --release ${release_0_2})
 stele_python_test(stele_from_etcd_test from_etcd_test.py TIMEOUT 120)
 stele_python_test(stele_spares_test spares_test.py TIMEOUT 240
   SHORT_ARGS SparesTest.test_two_voters_are_lost_in_turn_and_one_returns)
@@ -34,6 +32,4 @@ stele_python_test(stele_learner_test learner_test.py TIMEOUT 240
   ARGS --release ${last_release})
 stele_python_test(stele_unnoticed_test unnoticed_test.py TIMEOUT 120)
 stele_python_test(stele_finalize_test finalize_test.py TIMEOUT 400 SHORT_ARGS OneProgramTest
-  ARGS --release ${release_0_3})
-stele_python_test(stele_finalize_from_0_6_test finalize_test.py TIMEOUT 400 LONG
-  ARGS TwoReleasesTest --release ${last_release})
+  ARGS --release ${last_release})

@@ -5,7 +5,6 @@ usage: upgrade_test.py --server STELED --release STELED_OF_THE_LAST_RELEASE [TES
 
 import argparse
 import itertools
-import subprocess
 import sys
 import threading
 import unittest
@@ -96,17 +95,13 @@ class UpgradeTest(UpgradeCase):
         self.expect_protection(members, writers.acknowledged, self.server)
 
     def expect_times(self, members):
-        """Every member now records times. The first writes have none if 0.1.0 took them."""
-        version = subprocess.run([RELEASE, "--version"], capture_output=True, check=True).stdout
-
         def change(member, key):
             return member.call("stele/history", key=b64(key))["changes"][0]
 
         for member in members:
             member.call("kv/put", key=b64(member.name))
             self.assertIn("time_ms", change(members[0], member.name))
-            self.assertEqual("time_ms" in change(member, f"old/{members[0].name}/0"),
-                             b"Version: 0.1.0" not in version)
+            self.assertIn("time_ms", change(member, f"old/{members[0].name}/0"))
 
     def expect_protection(self, members, keys, binary_of_the_wiped):
         *wiped, late = members

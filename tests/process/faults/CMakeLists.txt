@@ -36,7 +36,7 @@ stele_python_test(stele_changing_links_test bad_links_test.py TIMEOUT 1500 SHARD
 stele_python_test(stele_history_conflict_test history_conflict_test.py TIMEOUT 400 SHARDS 2)
 stele_python_test(stele_set_aside_test set_aside_test.py TIMEOUT 400 SHARDS 2)
 stele_python_test(stele_slow_disk_test slow_disk_test.py TIMEOUT 400 SHORT_ARGS --short
-  ARGS --release ${release_0_3})
+  ARGS --release ${last_release})
 stele_python_test(stele_member_outage_test member_outage_test.py TIMEOUT 900 SHORT_ARGS --short)
 add_library(stele_exec_gate SHARED exec_gate.cc)
 set_target_properties(stele_exec_gate PROPERTIES

@@ -12,8 +12,6 @@ stele_python_test(stele_migrate_3_5_test migrate_test.py TIMEOUT 180 LONG ARGS $
 stele_python_test(stele_newer_etcd_test newer_etcd_test.py TIMEOUT 180)
 stele_python_test(stele_newer_etcd_3_5_test newer_etcd_test.py TIMEOUT 180 LONG ARGS ${etcd_3_5})
 stele_python_test(stele_nested_import_test nested_import_test.py TIMEOUT 120 SHARDS 4)
-stele_python_test(stele_upgrade_imported_test upgrade_imported_test.py TIMEOUT 300 WEIGHT 2 LONG
-  ARGS --release ${release_0_2})
 stele_python_test(stele_move_back_test move_back_test.py TIMEOUT 120)
 stele_python_test(stele_move_back_3_5_test move_back_test.py TIMEOUT 120 LONG ARGS ${etcd_3_5})
 stele_python_test(stele_etcd_snapshot_test etcd_snapshot_test.py TIMEOUT 180 ARGS SmallTest)

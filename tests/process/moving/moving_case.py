@@ -32,7 +32,6 @@ QUICK = ["--heartbeat-interval=50", "--election-timeout=500", "--bcrypt-cost=4"]
 class Programs:
     steled = None
     etcd = None
-    release = None  # steled of release 0.2.0
 
 
 class Member(members_module.Member):
@@ -285,13 +284,11 @@ def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("--server", required=True)
     parser.add_argument("--etcd")
-    parser.add_argument("--release")
     arguments, rest = parser.parse_known_args()
     Programs.steled = pathlib.Path(arguments.server).resolve()
     if arguments.etcd and not os.path.exists(arguments.etcd):
         print(f"skipped: there is no {arguments.etcd}; run tools/references/unpack_bench_reference")
         sys.exit(77)
-    Programs.release = arguments.release
     Programs.etcd = pathlib.Path(arguments.etcd or shutil.which("etcd"))
     unittest.main(module="__main__", argv=[sys.argv[0], *rest], verbosity=2,
                   testLoader=ShardLoader())

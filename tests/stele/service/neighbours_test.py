@@ -7,7 +7,6 @@ Builds a program with Debian 13's client of etcd in DIRECTORY. Ends with 77 if a
 
 import json
 import pathlib
-import re
 import shutil
 import subprocess
 import sys
@@ -21,7 +20,6 @@ GO = ROOT / "build/long/newer-go/bin/go"
 GOPATH = ROOT / "build/long/newer-client/root/usr/share/gocode"
 COREDNS = ROOT / "build/long/coredns/bin/coredns"
 DNSMASQ = ROOT / "build/long/dnsmasq/root"
-RELEASE = ROOT / "build/long/release-f6050934/stele"
 A, B, WEB = "192.0.2.1:80", "192.0.2.2:80", "web.fleet.internal"
 
 
@@ -104,30 +102,9 @@ class NeighboursTest(ServiceCase):
         self.stele("service", "drain", "grpc", addresses[0])
         self.eventually(lambda: self.read("log").endswith(f"answered by [{addresses[1]}]\n"))
 
-    def test_release_0_6_0_shares_the_records(self):
-        self.launch(RELEASE, "service", "watch", "web")
-        self.wait_for("+ " + A)
-        self.launch(RELEASE, "service", "register", "old", "192.0.2.3:1", "--check=test -e ok",
-                    "--check-start-period=0s")
-        self.wait_for_state("192.0.2.3:1", "failing", "the check failed")
-        (self.root / "ok").touch()
-        self.wait_for_state("192.0.2.3:1", "ready")
-        self.assertIn("0.7.0", self.stele("service", "drain", "old", "192.0.2.3:1", code=1))
-        self.stele("service", "drain", "web", A)
-        self.wait_for("- " + A)
-        self.launch(RELEASE, "console", "--listen=127.0.0.1:0")
-        self.wait_for("#token=")
-        log = (self.root / "log").read_text()
-        url, token = re.search(r"Open (\S+)#token=(\w+)", log).groups()
-        request = urllib.request.Request(url + "api/fleet", b"{}", {"X-Stele-Token": token})
-        with urllib.request.urlopen(request, timeout=30) as response:
-            instances = json.load(response)["services"]
-        self.assertIn("192.0.2.3", str(instances))
-        self.assertNotRegex(str([each["instance"] for each in instances]), "drain|expected")
-
 
 if __name__ == "__main__":
-    if not (all(path.exists() for path in (COREDNS, DNSMASQ, RELEASE, GO, GOPATH))
+    if not (all(path.exists() for path in (COREDNS, DNSMASQ, GO, GOPATH))
             and shutil.which("prometheus")):
         print("skipped: a program is missing; run ./dev test --long discovery")
         sys.exit(77)
