@@ -198,7 +198,7 @@ class DataReview {
       if (stored.host && !stored.host->makes_backups) lacking.push_back(name);
     }
     if (lacking.empty()) return;
-    if (lacking.size() == state_.hosts.size() && HostWithOldAgent(state_).empty()) {
+    if (lacking.size() == state_.hosts.size()) {
       result_.refusal =
           absl::StrCat("no host can back up ", job.name,
                        "; start the agents with --backup-url, or remove x-stele.backup");
@@ -299,14 +299,6 @@ class DataReview {
 
 void ReviewData(const ComposeFile& file, const FleetState& state, Installation& installation) {
   DataReview(file, state, installation).Run();
-  if (HostWithOldAgent(state).empty()) return;
-  // An old scheduler would drop the directories, and a new one would then replace the instances.
-  for (JobRequest& job : installation.jobs) {
-    const Job* stored = JobNamed(state, job.name);
-    if (stored != nullptr && stored->current.sharers) continue;
-    job.sharers.reset();
-    for (FileSet& set : job.spec.container.files) set.directories.clear();
-  }
 }
 
 }  // namespace stele::fleet

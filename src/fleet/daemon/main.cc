@@ -52,7 +52,7 @@ constexpr char kUsage[] =
 absl::Status StartHttp(const AgentFlags& flags, AgentSettings& settings, HttpApi& api) {
   if (!settings.http) return absl::OkStatus();
   const ListenAddress& listen = *settings.http;
-  // Prometheus, load balancers and `stele` of release 0.3.0 know only the plain URL.
+  // Prometheus and load balancers know only the plain URL.
   const bool serves_plain = flags.http_cert.empty();
   http::TlsPaths tls = {flags.http_cert, flags.http_key};
   if (serves_plain) {

@@ -173,11 +173,9 @@ Finding AboutHost(const Host& host, const NetworkFault& found) {
 }
 
 Finding AboutMissingNetwork(const FleetState& state, const Host& host) {
-  // An agent of release 0.3.0, which reads format 2, leaves its network running.
-  const bool is_needed =
-      host.reads_format > 2 && std::ranges::any_of(state.instances, [&host](const auto& each) {
-        return each.first.second == host.name && UsesNetwork(each.second);
-      });
+  const bool is_needed = std::ranges::any_of(state.instances, [&host](const auto& each) {
+    return each.first.second == host.name && UsesNetwork(each.second);
+  });
   return {kNoNetwork,
           host.name,
           absl::StrCat(host.name, " has no container network: ", host.network_problem),
@@ -215,12 +213,10 @@ bool CutsPath(const Finding& finding, const Reach& reach) {
 Findings NetworkFindings(const FleetState& state) {
   Findings findings = AboutJobsOffNetwork(state);
   std::map<std::pair<std::string, std::string>, Strings> ports;
-  Strings untested;
   for (const auto& [name, stored] : state.hosts) {
     if (!stored.host || state.network_jobs.empty()) continue;
     const Host& host = *stored.host;
     if (!host.network_problem.empty()) findings.push_back(AboutMissingNetwork(state, host));
-    if (!host.subnet.empty() && !host.network.tests) untested.push_back(name);
     for (const NetworkFault& found : host.network.faults) {
       const Host* peer = HostNamed(state, found.peer);
       if (found.kind == fault::kPort) {
@@ -234,11 +230,6 @@ Findings NetworkFindings(const FleetState& state) {
   }
   for (const auto& [what, hosts] : ports) {
     findings.push_back(AboutPort(what.first, what.second, hosts));
-  }
-  if (!untested.empty()) {
-    findings.push_back({fault::kUntested, untested.front(),
-                        "the network is not tested on " + absl::StrJoin(untested, ", "),
-                        "upgrade these agents to 0.4.0 or later", false});
   }
   return findings;
 }

@@ -8,7 +8,6 @@
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/traffic_ports.h"
 #include "src/fleet/scheduler/restore.h"
-#include "src/fleet/update/version.h"
 
 namespace stele::fleet {
 namespace {
@@ -100,10 +99,7 @@ Verdict JudgeRemoval(const Volume& copy, const Observation& seen) {
 }
 
 Verdict JudgeRestore(const Observation& seen) {
-  const Host* scheduler = HostNamed(seen.state, seen.state.scheduler);
-  // Agents before 0.7.0 do not act on the hosts' reports.
-  const bool is_old = scheduler != nullptr && update::IsOlder(scheduler->release, "0.7");
-  if (!is_old && !PlanRestore(seen.state).empty()) {
+  if (!PlanRestore(seen.state).empty()) {
     return {Verdict::Kind::kWaiting, "comparing the store with what the hosts have run"};
   }
   Strings held;

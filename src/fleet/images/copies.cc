@@ -58,8 +58,7 @@ std::map<std::string, NeededImage> NeededImages(const FleetState& state) {
 std::vector<const Host*> ImageHosts(const FleetState& state) {
   std::vector<const Host*> hosts;
   for (const auto& [name, stored] : state.hosts) {
-    if (stored.host && stored.host->reads_format >= kFormatWithImages &&
-        !stored.host->url.empty() && !state.drains.contains(name)) {
+    if (stored.host && !stored.host->url.empty() && !state.drains.contains(name)) {
       hosts.push_back(&*stored.host);
     }
   }

@@ -46,7 +46,6 @@ struct Host {
   Allowances allows = {};
   absl::Time since = absl::UnixEpoch();  // when the agent got its lease
   std::string problem = {};              // why the host cannot start containers
-  int64_t reads_format = 1;              // the latest format of records that the agent reads
   std::string subnet = {};               // its part of the fleet's network, such as `10.99.3.0/24`
   std::string network_problem = {};      // why it has none
   std::string key_id = {};               // of the key with which it decrypts secrets
@@ -56,13 +55,15 @@ struct Host {
   Strings compose_volumes = {};     // those that Docker Compose has left there
   bool makes_backups = false;
   Strings images = {};             // the IDs of the pushed images that it has whole
-  std::string release = {};        // of the agent; empty before 0.5.0
+  std::string release = {};        // of the agent
   Strings untested = {};           // its programs that are older or newer than those in the tests
   std::string image_problem = {};  // why it has no room for a pushed image
-  bool runs_releases = false;      // as the scheduler, it carries out the releases of projects
   // While it disputes an older copy of its store: the revision at which it noticed that.
   int64_t restored_at = 0;
   std::vector<LaterRun> later_runs = {};
+  // Only release 0.7.0 reads these two, and it gives an agent without them no newer work.
+  int64_t reads_format = 1;
+  bool runs_releases = false;
 
   bool operator==(const Host&) const = default;
 };

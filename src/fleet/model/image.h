@@ -12,8 +12,6 @@
 
 namespace stele::fleet {
 
-// The first format of records whose agents hold such images and serve HTTPS.
-inline constexpr int64_t kFormatWithImages = 3;
 // Of one request of a push.
 inline constexpr size_t kMaxImagePiece = 8 << 20;
 

@@ -38,7 +38,7 @@ struct NetworkFault {
 };
 
 struct NetworkReport {
-  bool tests = false;      // false for release 0.3.0, and for an agent that cannot have the network
+  bool tests = false;      // false for an agent that cannot have the network
   bool is_tested = false;  // the faults are the result of a test
   int64_t request = 0;     // the revision of the last request for a test that is answered
   std::string probe = {};  // identifies the probe among the host's containers, if there is one

@@ -46,8 +46,7 @@ Cluster::Cluster(const FleetState& state) : revision_(state.revision) {
   for (const auto& [name, stored] : state.hosts) {
     if (!stored.host) continue;
     const Host& host = *stored.host;
-    has_network_ = has_network_ || !host.subnet.empty() ||
-                   (host.reads_format > 1 && host.network_problem.empty());
+    has_network_ = has_network_ || !host.subnet.empty() || host.network_problem.empty();
     const auto drain = state.drains.find(name);
     loads[name] = &hosts_.emplace_back(
         HostLoad{&*stored.host, drain == state.drains.end() ? nullptr : &drain->second});
@@ -124,7 +123,6 @@ Demand Cluster::DemandOf(const std::string& job, const JobSpec& spec) const {
           FixedPorts(spec.container, needs_address),
           std::move(conflicts),
           shuns_itself ? 1 : spec.placement.max_per_host,
-          FormatOf(spec),
           needs_address};
 }
 
@@ -175,7 +173,6 @@ MaybeRefusal Mismatch(const HostLoad& load, const Demand& demand) {
                                                      rule.negated ? "!=" : "==", rule.value)};
     }
   }
-  if (load.host->reads_format < demand.format) return Refusal{Kind::kOldAgent};
   const std::string& arch = demand.spec.container.image_arch;
   if (!arch.empty() && !RunsOn(arch, load.host->arch)) return Refusal{Kind::kArchitecture, arch};
   const std::string flag = MissingAllowance(load.host->allows, demand.spec.container);

@@ -68,7 +68,6 @@ struct Demand {
   Strings ports;
   Strings conflicts;  // the jobs that it must not be beside, by its rules or theirs
   int64_t max_per_host;
-  int64_t format;      // of its records
   bool needs_address;  // on the fleet's network
 };
 

@@ -85,11 +85,7 @@ class JobPlanner {
     if (assignment.container != spec_.container) return true;
     if (placed.load == nullptr || assignment.finished) return false;
     const Host& host = *placed.load->host;
-    // Agents of release 0.3.0, which read format 2, leave the network in place.
-    if (!assignment.address.empty() && host.network_problem == kNetworkIsOff &&
-        host.reads_format > 2) {
-      return true;
-    }
+    if (!assignment.address.empty() && host.network_problem == kNetworkIsOff) return true;
     if (demand_.needs_address && !host.subnet.empty() && !IsAddressOf(host, assignment.address)) {
       return true;
     }

@@ -13,8 +13,6 @@ std::string Describe(const MaybeRefusal& refusal) {
       return "does not match " + detail;
     case Kind::kNotAllowed:
       return "the agent lacks " + detail;
-    case Kind::kOldAgent:
-      return "the agent is too old for this job; upgrade it";
     case Kind::kArchitecture:
       return "the image is for " + detail;
     case Kind::kSecretKey:

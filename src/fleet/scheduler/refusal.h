@@ -10,9 +10,8 @@ namespace stele::fleet {
 struct Refusal {
   enum class Kind {
     kDrained,
-    kConstraint,  // the detail is the constraint
-    kNotAllowed,  // the agent's flag
-    kOldAgent,
+    kConstraint,    // the detail is the constraint
+    kNotAllowed,    // the agent's flag
     kArchitecture,  // that of the image
     kSecretKey,
     kLacksJob,  // the job

@@ -20,14 +20,6 @@ Strings JobsWith(const FleetState& state, const Volume& volume) {
   return jobs;
 }
 
-std::string HostWithOldAgent(const FleetState& state) {
-  constexpr int64_t kFormatWithLabels = 3;
-  for (const auto& [name, stored] : state.hosts) {
-    if (stored.host && stored.host->reads_format < kFormatWithLabels) return name;
-  }
-  return "";
-}
-
 int64_t NextGeneration(const FleetState& state, const std::string& name) {
   int64_t highest = 0;
   for (const auto& [key, stored] : state.volumes) {

@@ -10,8 +10,6 @@ namespace stele::fleet {
 
 // The jobs that mount the volume.
 Strings JobsWith(const FleetState& state, const Volume& volume);
-// A host whose agent knows no labels and transfers; empty if there is none.
-std::string HostWithOldAgent(const FleetState& state);
 
 // Returns a generation that is higher than that of every copy with this name.
 int64_t NextGeneration(const FleetState& state, const std::string& name);

@@ -98,12 +98,6 @@ ImagePush::ImagePush(cli::Session* session, const FleetState* state, Ticket tick
     : session_(session), state_(state), ticket_(std::move(ticket)) {}
 
 absl::StatusOr<ImagePush> ImagePush::Begin(cli::Session& session, const FleetState& state) {
-  if (const std::string old = HostWithOldAgent(state); !old.empty()) {
-    return cli::Failure(
-        cli::kExitError,
-        absl::StrCat("the agent of ", old,
-                     " is too old for images without a registry; upgrade all agents"));
-  }
   absl::StatusOr<Ticket> ticket = WriteTicket(**session.client(), ImageTicketKey, "");
   if (absl::IsPermissionDenied(ticket.status())) {
     return cli::Failure(

@@ -13,7 +13,7 @@ namespace stele::fleet {
 
 class ImagePush {
  public:
-  // Fails if the user may not push, or an agent is too old. Both arguments must outlive the result.
+  // Fails if the user may not push. Both arguments must outlive the result.
   static absl::StatusOr<ImagePush> Begin(cli::Session& session, const FleetState& state);
 
   // Sends what is missing to one host, and has a second one fetch it from there.

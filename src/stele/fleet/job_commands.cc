@@ -60,18 +60,6 @@ absl::Status EditJob(cli::Session& session, const std::string& name, const Deplo
                         });
 }
 
-// An agent of release 0.2.0 that is the scheduler would never start the job.
-absl::Status CheckAgentsRead(const VisibleFleet& state, const JobRequest& request) {
-  if (!state || FormatOf(request.spec) == 1) return absl::OkStatus();
-  for (const auto& [name, stored] : state->hosts) {
-    if (!stored.host || stored.host->reads_format >= FormatOf(request.spec)) continue;
-    return cli::Failure(
-        cli::kExitError,
-        absl::StrCat("the agent of ", name, " is too old for this job; upgrade all agents"));
-  }
-  return absl::OkStatus();
-}
-
 absl::Status UsePushedImage(cli::Session& session, const VisibleFleet& state, JobRequest& request,
                             bool dry_run) {
   STELE_TRY_ASSIGN(client::Client* const client, session.client());
@@ -97,8 +85,7 @@ absl::Status UsePushedImage(cli::Session& session, const VisibleFleet& state, Jo
 bool IsNetworkStarting(const FleetState& state) {
   return std::ranges::any_of(state.hosts, [](const auto& each) {
     const std::optional<Host>& host = each.second.host;
-    return host && host->reads_format > 1 && host->subnet.empty() &&
-           host->network_problem.empty() && host->problem.empty();
+    return host && host->subnet.empty() && host->network_problem.empty() && host->problem.empty();
   });
 }
 
@@ -166,7 +153,6 @@ cli::Runner PrepareFleetRun(cli::FlagSet& flags) {
                              request.name, "` undoes that"));
     }
     STELE_TRY(UsePushedImage(session, *fleet, request, deploy->dry_run));
-    STELE_TRY(CheckAgentsRead(*fleet, request));
     return ChangeAndAwait(session, request.name, *deploy, [&](const std::optional<Job>& existing) {
       return JobToRun(*fleet, existing, request);
     });

@@ -62,17 +62,6 @@ absl::StatusOr<Reading> ReadFleetFor(cli::Session& session, const ComposeFile& f
   }
   if (!snapshot.ok()) return cli::CallFailure(session, snapshot.status());
   reading.state.Apply(*snapshot);
-  for (const auto& [name, stored] : reading.state.hosts) {
-    if (!stored.host || stored.host->reads_format > 1) continue;
-    const std::string cause =
-        absl::StrCat("the agent of ", name, " is too old; upgrade all agents");
-    if (JobsOfProject(reading.state, file.project).empty()) {
-      reading.limitation = cause;
-    } else {
-      cli::Warn(cause);
-    }
-    break;
-  }
   return reading;
 }
 
@@ -197,8 +186,8 @@ class ApplyCommand {
     const ContainerSpec& spec = job.spec.container;
     // Without a project, its name would not be found, and the hosts would pull the image.
     if (!file.builds.empty() && spec.project.empty()) {
-      return cli::Failure(cli::kExitError, absl::StrCat("--build needs permission to read ", kRoot,
-                                                        ", and agents of release 0.4.0"));
+      return cli::Failure(cli::kExitError,
+                          absl::StrCat("--build needs permission to read ", kRoot));
     }
     STELE_TRY(images_.Pin(state, job));
     const auto unbuilt = file.unbuilt.find(service);
@@ -250,11 +239,6 @@ class ApplyCommand {
     const auto stored = state.jobs.find(request.name);
     if (stored != state.jobs.end() && !stored->second.job) {
       return MalformedJob(request.name, state.malformed.at(JobKey(request.name)));
-    }
-    if (const std::string old = HostWithOldAgent(state); request.spec.backup && !old.empty()) {
-      return cli::Failure(
-          cli::kExitError,
-          absl::StrCat("the agent of ", old, " is too old for backups; upgrade all agents"));
     }
     JobChange change = {stored == state.jobs.end() ? std::nullopt : stored->second.job, {}};
     if (request.kind == JobKind::kUndecided && change.before &&

@@ -16,11 +16,6 @@ namespace stele::fleet {
 
 std::string ObstacleToRelease(cli::Session& session, const FleetState& state,
                               const std::string& project) {
-  for (const auto& [name, stored] : state.hosts) {
-    if (stored.host && !stored.host->runs_releases) {
-      return absl::StrCat("the agent of ", name, " is older than 0.6.0; upgrade all agents");
-    }
-  }
   if (state.hosts.empty() && ProjectNamed(state, project) == nullptr) return "no host is up";
   if (MayWrite(session, ReleaseKey(project))) return "";
   return absl::StrCat(

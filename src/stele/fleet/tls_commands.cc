@@ -78,13 +78,6 @@ absl::StatusOr<std::string> CommonKeyId(const FleetState& state) {
   return first->key_id;
 }
 
-absl::Status RequireNewAgents(const FleetState& state) {
-  const std::string old = HostWithOldAgent(state);
-  if (old.empty()) return absl::OkStatus();
-  return TlsFailure(
-      absl::StrCat("the agent of ", old, " is too old for HTTPS; upgrade all agents"));
-}
-
 // lego may have been installed a moment ago, so the agents are asked to look again.
 absl::Status RequireLego(cli::Session& session, FleetState state, const std::string& key_id) {
   if (HasOrderingHost(state, key_id)) return absl::OkStatus();
@@ -168,7 +161,7 @@ absl::Status RunEnable(const EnableFlags& flags, cli::Session& session, const Fl
   }
   absl::StatusOr<TlsSettings> settings =
       flags.AppliedTo(state.tls.settings.value_or(TlsSettings{.acme = kLetsEncrypt}));
-  absl::Status status = settings.ok() ? RequireNewAgents(state) : settings.status();
+  absl::Status status = settings.status();
   if (status.ok() && !settings->acme.empty()) {
     const absl::StatusOr<std::string> key_id = CommonKeyId(state);
     status = key_id.ok() ? RequireLego(session, state, *key_id) : key_id.status();
@@ -261,8 +254,7 @@ absl::Status RunAdd(const AddFlags& flags, cli::Session& session, const FleetSta
   const absl::StatusOr<std::string> key =
       flags.key.empty() ? chain : ReadPemFile("--key-file", flags.key);
   const absl::StatusOr<SecretKey> secret = flags.ReadSecret(state);
-  for (const absl::Status& status :
-       {chain.status(), key.status(), RequireNewAgents(state), secret.status()}) {
+  for (const absl::Status& status : {chain.status(), key.status(), secret.status()}) {
     if (!status.ok()) return status;
   }
   std::vector<Write> writes;

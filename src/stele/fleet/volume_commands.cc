@@ -154,7 +154,7 @@ absl::Status AddUse(const VolumeFlags& flags, const FleetState& state, const std
     used.pending = false;
   }
   const bool leaves_for_good =
-      HostWithOldAgent(state).empty() && used.path.empty() &&
+      used.path.empty() &&
       std::ranges::none_of(JobsWith(state, used), [&state](const std::string& each) {
         const Job& job = *state.jobs.at(each).job;
         return job.global || job.current.spec.container.disposable;
@@ -230,11 +230,6 @@ absl::Status UseReplaced(const std::string& host, cli::Session& session, const F
     transfer.snapshots.push_back(each.volume.name);
   }
   STELE_TRY(CheckReplacement(state, copies, /*is_confirmed=*/true));
-  if (state.hosts.at(host).host.value_or(Host()).release.empty()) {
-    return CommandError(
-        absl::StrCat("the agent of ", host,
-                     " is too old for this; upgrade it, or export the copy and import it"));
-  }
   TransferTickets tickets(session, state);
   STELE_TRY(tickets.Ask(host, transfer).status());
   STELE_TRY(tickets.Commit(copies, kUseCause));

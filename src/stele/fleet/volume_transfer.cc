@@ -274,9 +274,6 @@ absl::Status TransferTickets::Issue(const std::string& host, const Transfer& tra
   if (const std::string& problem = record->problem; !problem.empty()) {
     return CommandError(host + ": " + problem);
   }
-  if (const std::string old = HostWithOldAgent(state_); !old.empty()) {
-    return CommandError(absl::StrCat("the agent of ", old, " is too old; upgrade all agents"));
-  }
   if (lease_ == nullptr) {
     auto lease = client::Session::Create(**session_.client(), {kTransferTtlSeconds});
     if (!lease.ok()) return cli::CallFailure(session_, lease.status());

@@ -222,7 +222,6 @@ TEST_F(InstallationTest, ABackupThatCannotHappenIsRefused) {
   EXPECT_THAT(refusal("[/srv/a:/a]"), HasSubstr("mount a plain named volume"));
   EXPECT_EQ(refusal("[/srv/a:/a, v:/v]"), "");
   Host& host = state_.hosts["h1"].host.emplace(Host{.name = "h1", .address = "10.0.0.1"});
-  host.reads_format = kRecordFormat;
   EXPECT_THAT(refusal("[v:/v]"), HasSubstr("--backup-url"));
   host.makes_backups = true;
   EXPECT_EQ(refusal("[v:/v]"), "");
@@ -235,7 +234,7 @@ TEST_F(InstallationTest, AMissingNetworkIsAWarning) {
               ElementsAre(HasSubstr("db, web can be reached only at published ports")));
 }
 
-TEST_F(InstallationTest, OldAgentsGetWhatTheyCanRunAndNothingElse) {
+TEST_F(InstallationTest, WithoutAProjectOnlyPlainServicesAreDeployed) {
   const Installation plain = InstallPlainly(Accepted(kShop), state_, "why").value();
   for (const JobRequest& job : plain.jobs) EXPECT_EQ(FormatOf(job.spec), 1);
   for (const char* keys :

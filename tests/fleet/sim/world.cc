@@ -46,7 +46,6 @@ SimHost& World::AddHost(const StringMap& labels, const Allowances& allows) {
                               .labels = labels,
                               .capacity = {1024 * kMiB, 4000},
                               .allows = allows,
-                              .reads_format = 3,
                               .subnet = absl::StrCat("10.99.", index, ".0/24"),
                               .release = "0.7.0-simulated"}});
   hosts.back().booted_at = time.now() - time.Millis(1000, 1'000'000);

@@ -18,7 +18,6 @@ Entry Up(
   Host host = {.name = name,
                .address = "10.0.0.1",
                .capacity = {1 << 30, 1000},
-               .reads_format = 2,
                .subnet = absl::StrCat("10.99.", name.substr(1), ".0/24")};
   edit(host);
   return {HostKey(name), Encode(host), 1};
@@ -200,7 +199,6 @@ TEST(FleetPlacement, AHostMustOfferWhatTheJobNeeds) {
       {"one is setting it up",
        {web(1), Up("h1", no_network), Up("h2", [](Host& host) { host.subnet = ""; })},
        "web: 1 host: its network is not set up yet; 1 host: no network: off"},
-      {"an old agent", {web(1), Up("h1", [](Host& host) { host.reads_format = 1; })}, "web/1 h2"},
       {"the key",
        {needs([](auto& spec) {
           spec.files = {{"/s", {{.path = "", .data = "", .key_id = "k"}}}};
