@@ -10,7 +10,7 @@
 #include "src/storage/member/import_record.h"
 #include "src/storage/member/import_staging.h"
 #include "src/storage/member/member_switch.h"
-#include "src/storage/member/nested_import.h"
+#include "src/storage/member/migrate.h"
 #include "src/storage/member/undo_import.h"
 #include "src/storage/replace_file.h"
 #include "tests/sim/recovery/etcd_model.h"

@@ -8,7 +8,7 @@
 #include "src/base/status_macros.h"
 #include "src/server/recovery/advice.h"
 #include "src/storage/member/import_switch.h"
-#include "src/storage/member/nested_import.h"
+#include "src/storage/member/migrate.h"
 #include "src/storage/member/wal_dir.h"
 
 namespace stele::server {

@@ -17,6 +17,7 @@
 #include "src/server/runtime/awaited.h"
 #include "src/server/runtime/mutation.h"
 #include "src/server/runtime/pause.h"
+#include "src/storage/member/migrate.h"
 #include "src/storage/state_machine/apply_rules.h"
 
 namespace stele::server {
@@ -62,10 +63,8 @@ Admission ClusterJoin::MakeAdmission(absl::Duration patience) const {
   std::ranges::set_union(at_start.conf.voters, at_start.conf.voters_outgoing,
                          std::back_inserter(config.voters));
   const stelepb::BootRecord& boot = boot_.record();
-  // Release 0.1.0 does not reset the count of unadmitted starts.
   const std::uint64_t admitted_epoch =
-      std::max(boot.epoch() - boot.unadmitted_starts(),
-               RecordOf(replica_.View()->Members(), identity_.self).boot_epoch());
+      AdmittedEpoch(boot, RecordOf(replica_.View()->Members(), identity_.self).boot_epoch());
   const bool is_empty_learner =
       at_start.last.index.value == 0 && RecordOf(boot_.members(), identity_.self).is_learner();
   return Admission({identity_.self, boot.epoch(), at_start.last, replica_.View()->history_id(),

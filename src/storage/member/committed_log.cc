@@ -9,9 +9,9 @@
 #include "absl/strings/str_cat.h"
 #include "src/base/status_macros.h"
 #include "src/storage/member/boot_record.h"
+#include "src/storage/member/migrate.h"
 #include "src/storage/member/replay_log.h"
 #include "src/storage/member/wal_dir.h"
-#include "src/storage/state_machine/history.h"
 #include "src/storage/wal/log_store.h"
 
 namespace stele::server {
@@ -34,19 +34,6 @@ bool IsCommittedAlone(const std::vector<raft::Entry>& tail, const storage::LogSt
 }
 
 }  // namespace
-
-raft::Index KnownCommitted(const storage::LogStore& log, const stelepb::BootRecord& boot) {
-  const raft::Index commit = log.hard_state().commit;
-  const raft::Index noted{boot.applied_index()};
-  // Release 0.1.0 records no history, and applies only what it has synced.
-  if (boot.history().index() != noted.value) return std::max(commit, noted);
-  raft::EntryId entry{std::min(noted, log.last_index()), {}};
-  while (entry.index > commit && log.TermAt(entry.index, &entry.term) == raft::LogReadStatus::kOk &&
-         !storage::Includes(boot.history(), entry)) {
-    entry.index = entry.index.Previous();
-  }
-  return std::max(commit, entry.index);
-}
 
 absl::Status ReplayKnownCommitted(const storage::LogStore& log, const stelepb::BootRecord& boot,
                                   storage::StateMachine* store) {

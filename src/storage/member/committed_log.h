@@ -10,12 +10,8 @@
 
 namespace stele::server {
 
-// The last entry of the WAL that the WAL or the boot record shows to be committed. A record of
-// release 0.4.0 may name entries that were never synced. The WAL then ends earlier, or still has
-// the uncommitted entries that they replaced.
-raft::Index KnownCommitted(const storage::LogStore& log, const stelepb::BootRecord& boot);
-
-// Applies the entries up to that one. kDataLoss if the WAL lacks one that it had synced.
+// Applies the entries up to KnownCommitted (migrate.h). kDataLoss if the WAL lacks one that it had
+// synced.
 absl::Status ReplayKnownCommitted(const storage::LogStore& log, const stelepb::BootRecord& boot,
                                   storage::StateMachine* store);
 

@@ -60,7 +60,7 @@ class DataDir {
   static bool HoldsEtcdData(storage::FileSystem* fs, const std::string& path);
   // Whether member/ is between two sets of data (member_switch.h).
   static bool IsSwitching(storage::FileSystem* fs, const std::string& path);
-  // Where release 0.2.0 put the data directory of an import (nested_import.h).
+  // Where release 0.2.0 put the data directory of an import (migrate.h).
   static std::string NestedIn(const std::string& path) { return path + "/stele"; }
   // NestedIn(path) if that has the data, otherwise `path`.
   static std::string Resolve(storage::FileSystem* fs, const std::string& path);

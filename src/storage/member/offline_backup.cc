@@ -14,6 +14,7 @@
 #include "src/storage/member/committed_log.h"
 #include "src/storage/member/current_store.h"
 #include "src/storage/member/data_dir.h"
+#include "src/storage/member/migrate.h"
 #include "src/storage/member/replay_log.h"
 #include "src/storage/member/stored_history.h"
 #include "src/storage/member/wal_dir.h"

@@ -1,5 +1,6 @@
-#include "src/storage/member/nested_import.h"
+#include "src/storage/member/migrate.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <memory>
 #include <system_error>
@@ -17,6 +18,7 @@
 #include "src/storage/member/member_switch.h"
 #include "src/storage/member/set_aside.h"
 #include "src/storage/member/wal_dir.h"
+#include "src/storage/state_machine/history.h"
 
 namespace stele::server {
 namespace {
@@ -172,6 +174,23 @@ absl::StatusOr<std::string> MoveNestedImport(storage::FileSystem* fs, const std:
                                              const std::string& wal_flag,
                                              const std::function<void()>& before_copy) {
   return NestedImportMove(fs, dir, wal_flag).Run(before_copy);
+}
+
+raft::Index KnownCommitted(const storage::LogStore& log, const stelepb::BootRecord& boot) {
+  const raft::Index commit = log.hard_state().commit;
+  const raft::Index noted{boot.applied_index()};
+  // Release 0.1.0 records no history, and applies only what it has synced.
+  if (boot.history().index() != noted.value) return std::max(commit, noted);
+  raft::EntryId entry{std::min(noted, log.last_index()), {}};
+  while (entry.index > commit && log.TermAt(entry.index, &entry.term) == raft::LogReadStatus::kOk &&
+         !storage::Includes(boot.history(), entry)) {
+    entry.index = entry.index.Previous();
+  }
+  return std::max(commit, entry.index);
+}
+
+std::uint64_t AdmittedEpoch(const stelepb::BootRecord& boot, std::uint64_t stored_epoch) {
+  return std::max(boot.epoch() - boot.unadmitted_starts(), stored_epoch);
 }
 
 }  // namespace stele::server
