@@ -1,6 +1,6 @@
 # URLs, socket addresses and thread priorities, for all programs.
 stele_library(stele_base
-  SOURCES room_thread.cc socket_address.cc url.cc
+  SOURCES host_port.cc room_thread.cc socket_address.cc url.cc
           certificate_chain.cc dns_srv.cc file_replacement.cc pem_text.cc service_names.cc spawn.cc
           tls_alert.cc
   LIBS absl::status absl::statusor absl::strings absl::time fmt::fmt Threads::Threads OpenSSL::SSL

@@ -10,9 +10,9 @@
 #include <cstring>
 
 #include "absl/status/status.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "src/base/absl_view.h"
+#include "src/base/host_port.h"
 
 namespace stele::server {
 namespace {
@@ -89,24 +89,15 @@ std::string SocketAddress::ToString() const {
 
 absl::StatusOr<std::vector<SocketAddress>> ParseSocketAddress(std::string_view text) {
   if (text.starts_with(kUnixPrefix)) return UnixAddress(text.substr(kUnixPrefix.size()));
-  const std::size_t colon = text.rfind(':');
-  int port = -1;
-  if (colon == std::string_view::npos || !absl::SimpleAtoi(ToAbsl(text.substr(colon + 1)), &port) ||
-      port < 0 || port > 65535) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("'", ToAbsl(text), "' is not an address of the form host:port"));
+  const absl::StatusOr<HostPort> address = ParseHostPort(text);
+  if (!address.ok() || !address->port) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "'", ToAbsl(text), "' is not an address of the form host:port or [IPv6]:port"));
   }
-  std::string_view host = text.substr(0, colon);
-  if (host.starts_with('[') && host.ends_with(']')) {
-    host = host.substr(1, host.size() - 2);
-  } else if (host.find(':') != std::string_view::npos) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("'", ToAbsl(text), "': an IPv6 address needs brackets, as in [::1]:2379"));
+  if (address->host.empty()) {
+    return std::vector<SocketAddress>{EveryInterface(AF_INET6, *address->port)};
   }
-  if (host.empty()) {
-    return std::vector<SocketAddress>{EveryInterface(AF_INET6, static_cast<std::uint16_t>(port))};
-  }
-  return Resolve(std::string(host), std::to_string(port));
+  return Resolve(address->host, std::to_string(*address->port));
 }
 
 SocketAddress EveryInterface(int family, std::uint16_t port) {

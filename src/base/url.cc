@@ -1,12 +1,12 @@
 #include "src/base/url.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_split.h"
 #include "fmt/format.h"
+#include "src/base/host_port.h"
 
 namespace stele::server {
 namespace {
@@ -42,7 +42,9 @@ std::string Url::HostPort() const {
 
 absl::StatusOr<Url> ParseUrl(std::string_view text) {
   const auto invalid = [&](std::string_view why) {
-    return absl::InvalidArgumentError(fmt::format("'{}' {}", text, why));
+    std::string shown(text);
+    if (std::ranges::any_of(shown, absl::ascii_iscntrl)) shown = absl::CHexEscape(shown);
+    return absl::InvalidArgumentError(fmt::format("'{}' {}", shown, why));
   };
   constexpr std::string_view kPlain = "http://";
   constexpr std::string_view kTls = "https://";
@@ -61,30 +63,12 @@ absl::StatusOr<Url> ParseUrl(std::string_view text) {
   if (authority.find_first_of("/?#@") != std::string_view::npos) {
     return invalid("has more than a host and a port");
   }
-  const std::size_t colon = authority.rfind(':');
-  if (colon == std::string_view::npos) return invalid("has no port");
-  std::string_view host = authority.substr(0, colon);
-  const std::string_view port = authority.substr(colon + 1);
-  if (host.starts_with('[')) {
-    if (!host.ends_with(']')) return invalid("has an unfinished IPv6 address");
-    host = host.substr(1, host.size() - 2);
-  } else if (host.find(':') != std::string_view::npos) {
-    return invalid("has an IPv6 address without brackets");
-  }
-  if (host.empty()) return invalid("has no host");
-  if (host.find_first_of("[]") != std::string_view::npos)
-    return invalid("has an unexpected bracket");
-  for (const char c : host) {
-    if (c != ' ' && !absl::ascii_iscntrl(static_cast<unsigned char>(c))) continue;
-    return absl::InvalidArgumentError(
-        fmt::format("'{}' has a space or a control character in its host",
-                    absl::CHexEscape(std::string(text))));
-  }
-  url.host = std::string(host);
-  const auto [end, error] = std::from_chars(port.data(), port.data() + port.size(), url.port);
-  if (port.empty() || error != std::errc() || end != port.data() + port.size()) {
-    return invalid("has no valid port");
-  }
+  const absl::StatusOr<HostPort> address = ParseHostPort(authority);
+  if (!address.ok()) return invalid(std::string(address.status().message()));
+  if (!address->port) return invalid("has no port");
+  if (address->host.empty()) return invalid("has no host");
+  url.host = address->host;
+  url.port = *address->port;
   return url;
 }
 

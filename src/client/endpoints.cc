@@ -6,37 +6,27 @@
 #include "absl/status/status.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "src/base/host_port.h"
+#include "src/base/service_names.h"
 #include "src/base/url.h"
 
 namespace stele::client {
 namespace {
 
-constexpr int kDefaultPort = 2379;
-constexpr int kPortMax = 65535;
+constexpr std::uint16_t kDefaultPort = 2379;
 
 absl::Status Unusable(const std::string& text, const std::string& why) {
   return absl::InvalidArgumentError(absl::StrCat("endpoint \"", text, "\" ", why));
 }
 
-// Splits host and port; the port is empty when there is none. An IPv6 address needs its brackets.
-std::pair<std::string, std::string> SplitPort(const std::string& address) {
-  const size_t colon = address.rfind(':');
-  const size_t bracket = address.rfind(']');
-  const bool has_port =
-      colon != std::string::npos && (bracket == std::string::npos || colon > bracket);
-  if (!has_port) return {address, ""};
-  return {address.substr(0, colon), address.substr(colon + 1)};
-}
-
 }  // namespace
 
 std::string Endpoint::Host() const {
-  const std::string host = SplitPort(authority).first;
-  return std::string(absl::StripSuffix(absl::StripPrefix(host, "["), "]"));
+  const absl::StatusOr<HostPort> address = ParseHostPort(authority);
+  return address.ok() && socket_path.empty() ? address->host : authority;
 }
 
 absl::StatusOr<Endpoint> ParseEndpoint(const std::string& text) {
@@ -62,15 +52,13 @@ absl::StatusOr<Endpoint> ParseEndpoint(const std::string& text) {
   address = std::string(absl::StripSuffix(address, "/"));
   if (absl::StrContains(address, "/")) return Unusable(text, "must not have a path");
   if (std::ranges::any_of(address, absl::ascii_isspace)) return Unusable(text, "contains a space");
-  auto [host, port] = SplitPort(address);
-  if (host.empty() && port.empty()) return Unusable(text, "has no host");
-  if (host.empty()) host = "localhost";  // as etcd's clients take ":2379"
-  if (port.empty()) port = std::to_string(kDefaultPort);
-  int number = 0;
-  if (!absl::SimpleAtoi(port, &number) || number <= 0 || number > kPortMax) {
-    return Unusable(text, "has no valid port");
-  }
-  return Endpoint{text, absl::StrCat(host, ":", number), scheme};
+  const absl::StatusOr<HostPort> given = ParseHostPort(address);
+  if (!given.ok()) return Unusable(text, std::string(given.status().message()));
+  if (given->host.empty() && !given->port) return Unusable(text, "has no host");
+  if (given->port == 0) return Unusable(text, "has no valid port");
+  // etcd's clients take ":2379" for this host.
+  const std::string host = given->host.empty() ? "localhost" : given->host;
+  return Endpoint{text, HostAndPort(host, given->port.value_or(kDefaultPort)), scheme};
 }
 
 absl::StatusOr<std::vector<Endpoint>> ParseEndpoints(const std::string& list) {

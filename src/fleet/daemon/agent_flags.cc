@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "src/base/host_port.h"
 #include "src/fleet/daemon/host_facts.h"
 #include "src/fleet/model/text.h"
 #include "src/fleet/model/validation.h"
@@ -33,14 +34,11 @@ absl::Status ReadListenFlag(const char* flag, const std::string& text,
   result->is_default = false;
   result->address = text;
   if (IsIpAddress(text)) return absl::OkStatus();
-  const size_t colon = text.rfind(':');
-  const std::string host = text.substr(0, colon);
-  result->address = std::string(absl::StripSuffix(absl::StripPrefix(host, "["), "]"));
-  if (host.empty()) result->address = "0.0.0.0";
-  if (host == "localhost") result->address = "127.0.0.1";
-  if (IsIpAddress(result->address) && absl::SimpleAtoi(text.substr(colon + 1), &result->port) &&
-      result->port >= 0 && result->port <= 65535) {
-    return absl::OkStatus();
+  if (const absl::StatusOr<HostPort> given = ParseHostPort(text); given.ok() && given->port) {
+    result->address = given->host.empty() ? "0.0.0.0" : given->host;
+    if (given->host == "localhost") result->address = "127.0.0.1";
+    result->port = *given->port;
+    if (IsIpAddress(result->address)) return absl::OkStatus();
   }
   return BadFlag(flag, Quoted(text) + " must be IP:PORT or off");
 }
