@@ -88,7 +88,7 @@ int SpawnSelf(Strings& words, const std::array<int, kFirstUnused - kUdpSocket>& 
   std::vector<int> descriptors(kUdpSocket, -1);
   descriptors.insert(descriptors.end(), inherited.begin(), inherited.end());
   pid_t pid = 0;
-  return Spawn({"/proc/self/exe", words, descriptors, /*has_own_session=*/true}, &pid);
+  return Spawn({"/proc/self/exe", words, descriptors, SpawnAs::kOwnSession}, &pid);
 }
 
 }  // namespace
