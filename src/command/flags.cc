@@ -88,7 +88,7 @@ void FlagSet::AddSwitchOrValue(const std::string& name, std::string* target,
 
 void FlagSet::Add(const std::string& name, absl::Duration* target, const std::string& description) {
   const auto set = [target](const std::string& text) -> absl::Status {
-    auto value = DurationFromText(text);
+    auto value = text::ParseGoDuration(text);
     if (value.ok()) *target = *value;
     return value.status();
   };

@@ -83,21 +83,6 @@ size_t NumericEscape(std::string_view text, size_t at, std::string& out) {
 
 absl::Status NotQuoted() { return absl::InvalidArgumentError("not a quoted string"); }
 
-absl::Status BadDuration(const std::string& why, const std::string& text) {
-  return absl::InvalidArgumentError(absl::StrCat("time: ", why, " duration ", Quote(text)));
-}
-
-// The length of one unit, zero for an unknown name.
-absl::Duration UnitLength(const std::string& unit) {
-  if (unit == "ns") return absl::Nanoseconds(1);
-  if (unit == "us" || unit == "\u00b5s" || unit == "\u03bcs") return absl::Microseconds(1);
-  if (unit == "ms") return absl::Milliseconds(1);
-  if (unit == "s") return absl::Seconds(1);
-  if (unit == "m") return absl::Minutes(1);
-  if (unit == "h") return absl::Hours(1);
-  return absl::ZeroDuration();
-}
-
 // `value` of a unit of `unit` nanoseconds as a decimal without trailing zeros.
 std::string Decimal(int64_t nanoseconds, int64_t unit, int digits) {
   std::string text = absl::StrFormat("%d.%0*d", nanoseconds / unit, digits, nanoseconds % unit);
@@ -148,36 +133,6 @@ std::string HexEscape(std::string_view bytes) {
     absl::StrAppendFormat(&out, "\\x%02x", static_cast<unsigned char>(byte));
   }
   return out;
-}
-
-absl::StatusOr<absl::Duration> DurationFromText(const std::string& text) {
-  std::string rest = text;
-  const bool negative = !rest.empty() && rest[0] == '-';
-  if (!rest.empty() && (rest[0] == '-' || rest[0] == '+')) rest.erase(0, 1);
-  if (rest == "0") return absl::ZeroDuration();
-  if (rest.empty()) return BadDuration("invalid", text);
-  absl::Duration total;
-  while (!rest.empty()) {
-    const size_t number_end = std::min(rest.find_first_not_of("0123456789."), rest.size());
-    double number = 0;
-    if (number_end == 0 || !absl::SimpleAtod(rest.substr(0, number_end), &number)) {
-      return BadDuration("invalid", text);
-    }
-    const size_t unit_end = std::min(rest.find_first_of("0123456789.", number_end), rest.size());
-    const std::string unit = rest.substr(number_end, unit_end - number_end);
-    if (unit.empty()) return BadDuration("missing unit in", text);
-    const absl::Duration length = UnitLength(unit);
-    if (length == absl::ZeroDuration()) {
-      return BadDuration(absl::StrCat("unknown unit ", Quote(unit), " in"), text);
-    }
-    total += number * length;
-    rest.erase(0, unit_end);
-  }
-  // As in Go, a duration is a number of nanoseconds, in 64 bits.
-  constexpr absl::Duration kLongest = absl::Nanoseconds(std::numeric_limits<int64_t>::max());
-  if (total > kLongest) return BadDuration("invalid", text);
-  total = absl::Trunc(total, absl::Nanoseconds(1));
-  return negative ? -total : total;
 }
 
 std::string DurationText(absl::Duration duration) {

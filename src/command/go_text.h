@@ -22,9 +22,6 @@ absl::StatusOr<std::pair<std::string, size_t>> Unquote(std::string_view text);
 // Every byte as \xNN.
 std::string HexEscape(std::string_view bytes);
 
-// "1.5s", "300ms", "1h2m3.5s", "0". The message of the error says what is wrong.
-absl::StatusOr<absl::Duration> DurationFromText(const std::string& text);
-
 // "5.002850274s", "1.318259ms", "2m0s".
 std::string DurationText(absl::Duration duration);
 

@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include "src/base/text/time_text.h"
 #include "src/command/go_text.h"
 
 namespace stele::cli {
@@ -40,14 +41,15 @@ TEST(GoText, Durations) {
   EXPECT_EQ(DurationText(absl::Nanoseconds(7)), "7ns");
   EXPECT_EQ(DurationText(absl::Hours(1) + absl::Seconds(5)), "1h0m5s");
   EXPECT_EQ(DurationText(absl::ZeroDuration()), "0s");
-  EXPECT_EQ(*DurationFromText("1h2m3.5s"), absl::Milliseconds(3723500));
-  EXPECT_EQ(*DurationFromText("0"), absl::ZeroDuration());
-  EXPECT_EQ(*DurationFromText("1.7ns"), absl::Nanoseconds(1));
-  EXPECT_EQ(DurationFromText("3000000h").status().message(), "time: invalid duration \"3000000h\"");
-  EXPECT_EQ(DurationFromText("5").status().message(), "time: missing unit in duration \"5\"");
-  EXPECT_EQ(DurationFromText("5x").status().message(),
+  EXPECT_EQ(*text::ParseGoDuration("1h2m3.5s"), absl::Milliseconds(3723500));
+  EXPECT_EQ(*text::ParseGoDuration("0"), absl::ZeroDuration());
+  EXPECT_EQ(*text::ParseGoDuration("1.7ns"), absl::Nanoseconds(1));
+  EXPECT_EQ(text::ParseGoDuration("3000000h").status().message(),
+            "time: invalid duration \"3000000h\"");
+  EXPECT_EQ(text::ParseGoDuration("5").status().message(), "time: missing unit in duration \"5\"");
+  EXPECT_EQ(text::ParseGoDuration("5x").status().message(),
             "time: unknown unit \"x\" in duration \"5x\"");
-  EXPECT_EQ(DurationFromText("abc").status().message(), "time: invalid duration \"abc\"");
+  EXPECT_EQ(text::ParseGoDuration("abc").status().message(), "time: invalid duration \"abc\"");
 }
 
 TEST(GoText, Numbers) {

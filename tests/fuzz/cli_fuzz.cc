@@ -2,6 +2,7 @@
 #include <sstream>
 #include <string>
 
+#include "src/base/text/time_text.h"
 #include "src/client/endpoints.h"
 #include "src/command/go_text.h"
 #include "src/raft/check.h"
@@ -25,8 +26,8 @@ void CheckQuotes(const std::string& text) {
 }
 
 void CheckNumbers(const std::string& text) {
-  if (const auto duration = DurationFromText(text); duration.ok()) {
-    const auto again = DurationFromText(DurationText(*duration));
+  if (const auto duration = text::ParseGoDuration(text); duration.ok()) {
+    const auto again = text::ParseGoDuration(DurationText(*duration));
     STELE_CHECK(again.ok() && *again == *duration);
   }
   for (const int base : {0, 10, 16}) ParseInt(text, base).IgnoreError();

@@ -6,6 +6,8 @@
 #include <cstdint>
 #include <cstdlib>
 #include <ctime>
+#include <limits>
+#include <span>
 #include <string_view>
 
 #include "absl/strings/ascii.h"
@@ -26,36 +28,45 @@ struct DurationUnit {
   int factor = 1;
 };
 
-constexpr std::array<DurationUnit, 8> kDurationUnits = {{{" ns ", "ns"},
-                                                         {" us \u00b5s \u03bcs ", "us"},
-                                                         {" ms ", "ms"},
-                                                         {" s sec secs second seconds ", "s"},
-                                                         {" m min mins minute minutes ", "m"},
-                                                         {" h hr hrs hour hours ", "h"},
-                                                         {" d day days ", "h", 24},
-                                                         {" w week weeks ", "h", 7 * 24}}};
+// Go's units come first.
+constexpr std::size_t kGoUnits = 6;
+constexpr std::array<DurationUnit, 11> kDurationUnits = {{{" ns ", "ns"},
+                                                          {" us \u00b5s \u03bcs ", "us"},
+                                                          {" ms ", "ms"},
+                                                          {" s ", "s"},
+                                                          {" m ", "m"},
+                                                          {" h ", "h"},
+                                                          {" sec secs second seconds ", "s"},
+                                                          {" min mins minute minutes ", "m"},
+                                                          {" hr hrs hour hours ", "h"},
+                                                          {" d day days ", "h", 24},
+                                                          {" w week weeks ", "h", 7 * 24}}};
 
-// `text` is in lower case and has no spaces.
-std::optional<absl::Duration> SumOfUnits(std::string_view text) {
+// `text` has no sign. The error is what Go puts before the word "duration".
+absl::StatusOr<absl::Duration> SumOfUnits(std::string_view text,
+                                          std::span<const DurationUnit> units) {
   constexpr std::string_view kNumber = "0123456789.";
   if (text == "0") return absl::ZeroDuration();
   absl::Duration sum;
   do {
     const std::size_t unit_at = std::min(text.find_first_not_of(kNumber), text.size());
     const std::size_t end = std::min(text.find_first_of(kNumber, unit_at), text.size());
-    const std::string name = " " + std::string(text.substr(unit_at, end - unit_at)) + " ";
-    const auto* const unit = std::ranges::find_if(kDurationUnits, [&name](const auto& each) {
-      return each.names.find(name) != std::string_view::npos;
-    });
+    const std::string name(text.substr(unit_at, end - unit_at));
+    if (unit_at == 0) return absl::InvalidArgumentError("invalid");
+    if (name.empty()) return absl::InvalidArgumentError("missing unit in");
+    const auto unit = std::ranges::find_if(
+        units, [&name](const auto& each) { return each.names.contains(" " + name + " "); });
+    if (unit == units.end()) {
+      return absl::InvalidArgumentError("unknown unit " + Quoted(name) + " in");
+    }
     absl::Duration part;
-    if (unit == kDurationUnits.end() ||
-        !absl::ParseDuration(std::string(text.substr(0, unit_at)) + unit->symbol, &part)) {
-      return std::nullopt;
+    if (!absl::ParseDuration(std::string(text.substr(0, unit_at)) + unit->symbol, &part)) {
+      return absl::InvalidArgumentError("invalid");
     }
     sum += part * unit->factor;
     text.remove_prefix(end);
   } while (!text.empty());
-  return sum == absl::InfiniteDuration() ? std::nullopt : std::optional(sum);
+  return sum;
 }
 
 std::optional<absl::Time> ParseDateAndTime(std::string text, absl::TimeZone zone) {
@@ -92,9 +103,23 @@ absl::StatusOr<absl::Duration> ParseDuration(const std::string& text) {
   std::string compact = absl::AsciiStrToLower(absl::StripAsciiWhitespace(text));
   absl::StrReplaceAll({{" ", ""}, {"\u00a0", ""}}, &compact);
   if (compact.starts_with('+')) compact.erase(0, 1);
-  if (const std::optional<absl::Duration> sum = SumOfUnits(compact)) return *sum;
+  const absl::StatusOr<absl::Duration> sum = SumOfUnits(compact, kDurationUnits);
+  if (sum.ok() && *sum != absl::InfiniteDuration()) return sum;
   return absl::InvalidArgumentError(
       absl::StrCat(Quoted(text), " is not a duration with a unit, such as 30s, 1h30m or 2d"));
+}
+
+absl::StatusOr<absl::Duration> ParseGoDuration(std::string_view text) {
+  const bool is_negative = text.starts_with('-');
+  absl::StatusOr<absl::Duration> sum =
+      SumOfUnits(text.substr(is_negative || text.starts_with('+') ? 1 : 0),
+                 std::span(kDurationUnits).first(kGoUnits));
+  if (sum.ok() && *sum > absl::Nanoseconds(std::numeric_limits<std::int64_t>::max())) {
+    sum = absl::OutOfRangeError("invalid");
+  }
+  if (sum.ok()) return absl::Trunc(is_negative ? -*sum : *sum, absl::Nanoseconds(1));
+  return absl::Status(sum.status().code(),
+                      absl::StrCat("time: ", sum.status().message(), " duration ", Quoted(text)));
 }
 
 std::optional<absl::Time> ParseTime(const std::string& text, absl::Time now, absl::TimeZone zone) {

@@ -1,9 +1,9 @@
-// Durations and times as people type and read them, for Stele's own commands. The flags of etcd's
-// commands keep Go's syntax (src/command/go_text.h).
+// Durations and times as people type and read them.
 #pragma once
 
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
@@ -12,6 +12,10 @@ namespace stele::text {
 
 // `90s`, `1h30m`, `10min`, `1 hour`, `2d`, `1w`, in any case. A day has 24 hours. Never negative.
 absl::StatusOr<absl::Duration> ParseDuration(const std::string& text);
+
+// Only Go's forms, which the flags of etcd and etcdctl take: `300ms`, `-1.5h`, `1h2m3.5s`. The
+// errors have Go's texts. OutOfRange: it does not fit 64 bits of nanoseconds.
+absl::StatusOr<absl::Duration> ParseGoDuration(std::string_view text);
 
 // A time ago (`10m`, `2 days ago`), `now`, `yesterday`, Unix time (`@1798120800`), or a date, a
 // time of day or both (`2026-12-24 14:00`, `yesterday 14:00`), which are in `zone` unless they name

@@ -4,8 +4,8 @@
 #include <limits>
 #include <string>
 
-#include "absl/strings/str_replace.h"
 #include "fmt/format.h"
+#include "src/base/text/time_text.h"
 
 namespace stele::server {
 namespace {
@@ -79,17 +79,10 @@ absl::StatusOr<std::uint64_t> ParseGoUint(std::string_view text) {
 }
 
 absl::StatusOr<absl::Duration> ParseGoDuration(std::string_view text) {
-  constexpr std::string_view kWhat = "a duration such as 300ms or 1h30m";
-  // Both ways to write a mu.
-  const std::string ascii = absl::StrReplaceAll(absl::string_view(text.data(), text.size()),
-                                                {{"\u00b5s", "us"}, {"\u03bcs", "us"}});
-  absl::Duration value;
-  if (ascii.find("inf") != std::string::npos || !absl::ParseDuration(ascii, &value)) {
-    return NotA(text, kWhat);
-  }
-  const absl::Duration longest = absl::Nanoseconds(std::numeric_limits<std::int64_t>::max());
-  if (value > longest || value < -longest) return NotA(text, "in range");
-  return value;
+  absl::StatusOr<absl::Duration> value = text::ParseGoDuration(text);
+  if (value.ok()) return value;
+  return NotA(
+      text, absl::IsOutOfRange(value.status()) ? "in range" : "a duration such as 300ms or 1h30m");
 }
 
 }  // namespace stele::server
