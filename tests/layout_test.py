@@ -57,6 +57,7 @@ ALLOWED = {
     "command/": COMMANDS,
     "fleet/": "fleet/|command/|client/|base/|raft/check.h",
     "stele/values/": "stele/values/|base/text/",
+    "stele/etcd/http_get": f"stele/|base/curl/|{COMMANDS}",
     "stele/(history|status|etcd)/": f"stele/|{COMMANDS}",
     "stele/offline/": f"stele/offline/|storage/|features/backup/archive/|{COMMANDS}",
     "stele/backup/": f"stele/|storage/(?!member/)|features/backup/archive/|{COMMANDS}",

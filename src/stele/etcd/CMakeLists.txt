@@ -5,7 +5,7 @@ stele_library(stele_cli
           commands_mirror.cc commands_role.cc commands_txn.cc commands_user.cc commands_watch.cc
           command_lookup.cc completion.cc help.cc http_get.cc kv_requests.cc load_check.cc mirror.cc
           printer_auth.cc suggestion.cc txn_text.cc watch_runner.cc
-  LIBS stele_history_commands stele_offline stele_supervisor OpenSSL::SSL)
+  LIBS stele_curl stele_history_commands stele_offline stele_supervisor OpenSSL::SSL)
 stele_unity_group(commands_check.cc commands_lease.cc commands_user.cc commands_watch.cc printer_auth.cc)
 stele_unity_group(commands_kv.cc commands_role.cc)
 stele_unity_group(commands_member.cc)
