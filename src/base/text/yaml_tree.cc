@@ -62,17 +62,23 @@ std::string WithEscapesInUtf8(std::string_view rest) {
   return text;
 }
 
+struct Reading {
+  const Expansion* expand = nullptr;  // without it, all text is literal
+  bool is_as_written = false;
+  bool is_first_only = false;
+};
+
 // The parser can be stopped only by an exception, so limits throw its ParserException.
 class TreeBuilder final : public YAML::EventHandler {
  public:
-  // Without `expand`, all text is literal.
-  TreeBuilder(const std::string& text, const std::string& file, const Expansion* expand,
+  TreeBuilder(const std::string& text, const std::string& file, const Reading& reading,
               YamlInput& input, Report& report)
       : text_(text),
         input_(input),
         badly_indented_(BadlyIndentedLines(text)),
         file_(file),
-        expand_(expand),
+        expand_(reading.expand),
+        is_as_written_(reading.is_as_written),
         report_(report) {}
 
   std::vector<Node> TakeDocuments() { return std::move(documents_); }
@@ -113,9 +119,10 @@ class TreeBuilder final : public YAML::EventHandler {
     Node node = {Node::Kind::kScalar, mark.line + 1};
     const bool is_literal = ExpectsKey() || expand_ == nullptr;
     node.text = is_literal ? value : (*expand_)(value, node.line);
+    node.is_plain = tag == "?";
     if (tag == "tag:yaml.org,2002:null") node.kind = Node::Kind::kNull;
     if (IsMergeTag(tag)) Override(node, tag == "!reset");
-    if (expand_ == nullptr) {
+    if (expand_ == nullptr && !is_as_written_) {
       Refuse(node.line, PitfallOfScalar(From(mark), tag, value, InFlow()));
       if (tag != "tag:yaml.org,2002:binary") {
         node.text = WithEscapesInUtf8(value);
@@ -163,7 +170,7 @@ class TreeBuilder final : public YAML::EventHandler {
   }
 
   void Refuse(int line, Pitfall pitfall) {
-    if (pitfall) report_.Error({file_, line}, std::string(*pitfall));
+    if (pitfall && !is_as_written_) report_.Error({file_, line}, std::string(*pitfall));
   }
 
   void Charge(size_t bytes, const YAML::Mark& mark) {
@@ -183,6 +190,7 @@ class TreeBuilder final : public YAML::EventHandler {
   }
 
   void CheckStart(const YAML::Mark& mark, const std::string& tag) {
+    if (is_as_written_) return;
     const bool in_block = !open_.empty() && !open_.back().is_flow;
     if (in_block && IsBadlyIndented(mark)) throw YAML::ParserException(mark, kIndentWithSpaces);
     if (tag.size() > 1 && !tag.starts_with("tag:yaml.org,2002:") && !IsMergeTag(tag)) {
@@ -240,6 +248,8 @@ class TreeBuilder final : public YAML::EventHandler {
     const Location where = {file_, key.line};
     if (key.kind != Node::Kind::kScalar) {
       report_.Error(where, "a key must be text; put it in quotes");
+    } else if (is_as_written_) {
+      Append(map, key, std::move(value));
     } else if (key.text.find("\xc2\xa0") != std::string::npos) {
       report_.Error(where, "the key has a no-break space; replace it with a plain space");
     } else if (key.text == "<<") {
@@ -249,10 +259,14 @@ class TreeBuilder final : public YAML::EventHandler {
       report_.Error(where, absl::StrCat("key ", Quoted(key.text), " is already in line ",
                                         first->second, "; keep one of the two"));
     } else {
-      value.key = key.text;
-      value.line = key.line;
-      map.node.children.push_back(std::move(value));
+      Append(map, key, std::move(value));
     }
+  }
+
+  static void Append(Collection& map, const Node& key, Node value) {
+    value.key = key.text;
+    value.line = key.line;
+    map.node.children.push_back(std::move(value));
   }
 
   void Merge(Collection& map, Node source, const Location& where) {
@@ -267,6 +281,7 @@ class TreeBuilder final : public YAML::EventHandler {
   const std::vector<bool> badly_indented_;
   const std::string& file_;
   const Expansion* const expand_;
+  const bool is_as_written_;
   Report& report_;
   std::vector<Collection> open_;
   std::map<YAML::anchor_t, Node> anchors_;
@@ -276,13 +291,13 @@ class TreeBuilder final : public YAML::EventHandler {
 };
 
 std::optional<std::vector<Node>> ParseDocuments(const std::string& text, const std::string& file,
-                                                const Expansion* expand, Report& report) {
+                                                const Reading& reading, Report& report) {
   YamlInput input(WithFinalComment(text));
-  TreeBuilder builder(text, file, expand, input, report);
+  TreeBuilder builder(text, file, reading, input, report);
   try {
     std::istream stream(&input);
     YAML::Parser parser(stream);
-    while (parser.HandleNextDocument(builder)) {
+    while (parser.HandleNextDocument(builder) && !reading.is_first_only) {
     }
   } catch (const YAML::Exception& error) {
     // Behind a colon, yaml-cpp quotes the file, which may have secrets.
@@ -316,12 +331,21 @@ size_t TreeBytes(const Node& node) {
 
 std::optional<std::vector<Node>> ParseYaml(const std::string& text, const std::string& file,
                                            const Expansion& expand, Report& report) {
-  return ParseDocuments(text, file, &expand, report);
+  return ParseDocuments(text, file, {.expand = &expand}, report);
 }
 
 std::optional<std::vector<Node>> ParseLiteralYaml(const std::string& text, const std::string& file,
                                                   Report& report) {
-  return ParseDocuments(text, file, nullptr, report);
+  return ParseDocuments(text, file, {}, report);
+}
+
+absl::StatusOr<std::vector<Node>> ParseYamlAsWritten(const std::string& text,
+                                                     const std::string& file, bool is_first_only) {
+  Report report;
+  std::optional<std::vector<Node>> documents =
+      ParseDocuments(text, file, {.is_as_written = true, .is_first_only = is_first_only}, report);
+  if (!documents || !report.status().ok()) return report.status();
+  return *std::move(documents);
 }
 
 }  // namespace stele::text

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/statusor.h"
 #include "src/base/text/report.h"
 
 namespace stele::text {
@@ -23,6 +24,7 @@ struct Node {
   // For callers that merge files. `!reset` is a null that overrides.
   bool overrides = false;
   uint16_t source = 0;
+  bool is_plain = false;  // a scalar without quotes and without a tag
 };
 
 // Replaces the variables in a value that stands in this line.
@@ -36,6 +38,13 @@ std::optional<std::vector<Node>> ParseYaml(const std::string& text, const std::s
 // errors.
 std::optional<std::vector<Node>> ParseLiteralYaml(const std::string& text, const std::string& file,
                                                   Report& report);
+
+// For the files of other programs, which have their own rules: only aliases are resolved. A map
+// keeps `<<` and repeated keys where they stand, and no tag or value is refused. With
+// `is_first_only`, it does not read beyond the first document.
+absl::StatusOr<std::vector<Node>> ParseYamlAsWritten(const std::string& text,
+                                                     const std::string& file,
+                                                     bool is_first_only = false);
 
 // About the memory that the tree takes.
 size_t TreeBytes(const Node& node);

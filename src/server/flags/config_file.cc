@@ -5,23 +5,27 @@
 #include <fstream>
 #include <map>
 #include <optional>
+#include <ranges>
 #include <set>
+#include <span>
 #include <system_error>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_join.h"
 #include "fmt/format.h"
+#include "src/base/text/yaml_tree.h"
 #include "src/server/flags/flag_table.h"
 #include "src/server/flags/flag_value.h"
 #include "src/server/flags/unknown_keys.h"
 #include "src/server/flags/yaml_text.h"
-#include "yaml-cpp/yaml.h"
 
 namespace stele::server {
 namespace {
 
-std::string Place(const std::string& path, const YAML::Mark& mark) {
-  return fmt::format("{}:{}", path, mark.line + 1);
+using text::Node;
+
+std::string Place(const std::string& path, const Node& node) {
+  return fmt::format("{}:{}", path, node.line);
 }
 
 // "client-transport-security" of "client-transport-security.cert-file", and so on.
@@ -46,18 +50,19 @@ bool TakesNumber(const FlagRow& row) {
 }
 
 // The text a flag would have; nullopt if the node is no value.
-std::optional<std::string> ValueText(const FlagRow& row, const YAML::Node& node) {
-  if (node.IsNull()) return "";
-  if (node.IsSequence() && (row.kind == FlagKind::kTexts || row.kind == FlagKind::kUrls)) {
+std::optional<std::string> ValueText(const FlagRow& row, const Node& node) {
+  if (node.kind == Node::Kind::kNull) return "";
+  if (node.kind == Node::Kind::kList &&
+      (row.kind == FlagKind::kTexts || row.kind == FlagKind::kUrls)) {
     std::vector<std::string> parts;
-    for (const YAML::Node& part : node) {
-      if (!part.IsScalar()) return std::nullopt;
-      parts.push_back(part.Scalar());
+    for (const Node& part : node.children) {
+      if (part.kind != Node::Kind::kScalar) return std::nullopt;
+      parts.push_back(part.text);
     }
     return absl::StrJoin(parts, ",");
   }
-  if (!node.IsScalar()) return std::nullopt;
-  const std::string& text = node.Scalar();
+  if (node.kind != Node::Kind::kScalar) return std::nullopt;
+  const std::string& text = node.text;
   if (row.kind == FlagKind::kBool) return YamlBool(text);
   const std::optional<std::string> number = YamlInteger(text);
   if (!number) return text;
@@ -68,9 +73,9 @@ std::optional<std::string> ValueText(const FlagRow& row, const YAML::Node& node)
   return TakesNumber(row) || is_retention ? *number : text;
 }
 
-bool IsEmptyOrFalse(const YAML::Node& value) {
-  if (!value.IsScalar()) return value.size() == 0;
-  return value.Scalar().empty() || absl::AsciiStrToLower(YamlBool(value.Scalar())) == "false";
+bool IsEmptyOrFalse(const Node& value) {
+  if (value.kind != Node::Kind::kScalar) return value.children.empty();
+  return value.text.empty() || absl::AsciiStrToLower(YamlBool(value.text)) == "false";
 }
 
 class FileReader {
@@ -78,13 +83,11 @@ class FileReader {
   FileReader(std::string path, std::vector<std::string>* warnings)
       : path_(std::move(path)), warnings_(warnings) {}
 
-  absl::StatusOr<std::vector<GivenFlag>> Read(const YAML::Node& root) {
-    if (root.IsNull()) return std::vector<GivenFlag>();
-    if (!root.IsMap()) {
-      return WrongOptions(
-          fmt::format("{}: is not a list of 'key: value'", Place(path_, root.Mark())));
+  absl::StatusOr<std::vector<GivenFlag>> Read(const Node& root) {
+    if (root.kind != Node::Kind::kMap) {
+      return WrongOptions(fmt::format("{}: is not a list of 'key: value'", Place(path_, root)));
     }
-    if (absl::Status status = ReadSection("", root, 0); !status.ok()) return status;
+    if (absl::Status status = ReadSection("", root, false); !status.ok()) return status;
     absl::StatusOr<std::vector<GivenFlag>> flags = CheckedFlags();
     if (!flags.ok()) return flags;
     for (const UnknownKey& key : unknown_) {
@@ -96,10 +99,6 @@ class FileReader {
   }
 
  private:
-  // An alias can make a mapping merge itself.
-  static constexpr int kMergeDepthMax = 16;
-  static constexpr int kMappingsMax = 10'000;
-
   struct Setting {
     const FlagRow* row;
     std::optional<std::string> text;
@@ -122,53 +121,44 @@ class FileReader {
     return flags;
   }
 
-  // `merges` counts the merge keys that led here.
-  absl::Status ReadSection(const std::string& prefix, const YAML::Node& section, int merges) {
-    for (const auto& entry : section) {
-      if (!entry.first.IsScalar()) {
-        return WrongOptions(Place(path_, entry.first.Mark()) + ": a key is not a plain word");
-      }
-      absl::Status status = entry.first.Scalar() == "<<"
-                                ? Merge(prefix, entry.first, entry.second, merges + 1)
-                                : ReadEntry(prefix, entry.first, entry.second, merges);
+  absl::Status ReadSection(const std::string& prefix, const Node& section, bool is_merged) {
+    for (const Node& entry : section.children) {
+      absl::Status status =
+          entry.key == "<<" ? Merge(prefix, entry) : ReadEntry(prefix, entry, is_merged);
       if (!status.ok()) return status;
     }
     return absl::OkStatus();
   }
 
   // As in etcd, merged keys count where the merge key stands, and in a list the first mapping wins.
-  absl::Status Merge(const std::string& prefix, const YAML::Node& key, const YAML::Node& value,
-                     int merges) {
-    const std::string place = Place(path_, key.Mark());
-    const std::size_t count = value.IsSequence() ? value.size() : 1;
-    for (std::size_t left = count; left > 0; --left) {
-      if (merges > kMergeDepthMax || ++merged_mappings_ > kMappingsMax) {
-        return WrongOptions(place + ": <<: too many merges; does an anchor contain itself?");
+  absl::Status Merge(const std::string& prefix, const Node& value) {
+    const bool is_list = value.kind == Node::Kind::kList;
+    const std::span<const Node> mappings = is_list ? value.children : std::span(&value, 1);
+    for (const Node& mapping : std::views::reverse(mappings)) {
+      if (mapping.kind != Node::Kind::kMap) {
+        return WrongOptions(Place(path_, value) + ": <<: must be a mapping or a list of them");
       }
-      const YAML::Node mapping = value.IsSequence() ? value[left - 1] : value;
-      if (!mapping.IsMap())
-        return WrongOptions(place + ": <<: must be a mapping or a list of them");
-      if (absl::Status status = ReadSection(prefix, mapping, merges); !status.ok()) return status;
+      if (absl::Status status = ReadSection(prefix, mapping, true); !status.ok()) return status;
     }
     return absl::OkStatus();
   }
 
-  absl::Status ReadEntry(const std::string& prefix, const YAML::Node& key, const YAML::Node& value,
-                         int merges) {
-    const std::string word = absl::AsciiStrToLower(key.Scalar());
+  absl::Status ReadEntry(const std::string& prefix, const Node& value, bool is_merged) {
+    const std::string word = absl::AsciiStrToLower(value.key);
     const std::string name = prefix + word;
-    const std::string origin =
-        fmt::format("{}: {}{}", Place(path_, key.Mark()), prefix, key.Scalar());
+    const std::string origin = fmt::format("{}: {}{}", Place(path_, value), prefix, value.key);
     if (Sections().contains(name)) {
-      if (value.IsNull()) return absl::OkStatus();
-      if (!value.IsMap()) return WrongOptions(origin + ": must hold keys of its own");
-      return ReadSection(name + ".", value, merges);
+      if (value.kind == Node::Kind::kNull) return absl::OkStatus();
+      if (value.kind != Node::Kind::kMap) {
+        return WrongOptions(origin + ": must hold keys of its own");
+      }
+      return ReadSection(name + ".", value, is_merged);
     }
     const FlagRow* row = FindFlag(name);
     if (row == nullptr) {
       unknown_.push_back({prefix, word, origin, !IsEmptyOrFalse(value)});
     } else {
-      Set(name, {row, ValueText(*row, value), origin, merges > 0});
+      Set(name, {row, ValueText(*row, value), origin, is_merged});
     }
     return absl::OkStatus();
   }
@@ -209,18 +199,17 @@ class FileReader {
   std::vector<Setting> settings_;
   std::map<const FlagRow*, std::string> names_;  // under which each setting was given
   std::vector<UnknownKey> unknown_;
-  int merged_mappings_ = 0;
 };
 
 }  // namespace
 
 absl::StatusOr<std::vector<GivenFlag>> ParseConfig(const std::string& text, const std::string& path,
                                                    std::vector<std::string>* warnings) {
-  try {
-    return FileReader(path, warnings).Read(YAML::Load(WithUnixLineBreaks(text)));
-  } catch (const YAML::Exception& error) {
-    return WrongOptions(fmt::format("{}: {}", Place(path, error.mark), error.msg));
-  }
+  const auto documents =
+      text::ParseYamlAsWritten(WithUnixLineBreaks(text), path, /*is_first_only=*/true);
+  if (!documents.ok()) return WrongOptions(std::string(documents.status().message()));
+  if (documents->empty()) return std::vector<GivenFlag>();
+  return FileReader(path, warnings).Read(documents->front());
 }
 
 absl::StatusOr<std::vector<GivenFlag>> ReadConfigFile(const std::string& path,

@@ -1,13 +1,10 @@
 #include "src/stele/kubeadm/manifest.h"
 
-#include <yaml-cpp/yaml.h>
-
 #include <algorithm>
 #include <cstddef>
 #include <utility>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "src/base/status_macros.h"
 #include "src/base/text/yaml_tree.h"
@@ -16,22 +13,20 @@
 namespace stele::kubeadm {
 namespace {
 
-// A scalar without quotes stays one, so that it keeps its type. An alias can make a cycle.
-absl::StatusOr<Tree> TreeOf(const YAML::Node& node, std::size_t depth) {
+// A scalar without quotes stays one, so that it keeps its type. Aliases can nest without limit.
+absl::StatusOr<Tree> TreeOf(const text::Node& node, std::size_t depth) {
+  using Kind = text::Node::Kind;
   if (depth > values::kNestingMax) return absl::InvalidArgumentError("it is nested too deeply");
-  if (node.IsNull()) return Tree{.kind = Tree::Kind::kLiteral, .text = "null"};
-  if (node.IsScalar()) {
-    const bool is_plain = node.Tag() == "?" && !absl::StrContains(node.Scalar(), '\n');
-    return Tree{.kind = is_plain ? Tree::Kind::kLiteral : Tree::Kind::kString,
-                .text = node.Scalar()};
+  Tree tree = {.kind = Tree::Kind::kLiteral, .name = node.key, .text = node.text};
+  if (node.kind == Kind::kNull) {
+    tree.text = "null";
+  } else if (node.kind != Kind::kScalar) {
+    tree.kind = node.kind == Kind::kMap ? Tree::Kind::kMap : Tree::Kind::kList;
+  } else if (!node.is_plain || node.text.contains('\n')) {
+    tree.kind = Tree::Kind::kString;
   }
-  Tree tree = {.kind = node.IsMap() ? Tree::Kind::kMap : Tree::Kind::kList};
-  for (const auto& item : node) {
-    absl::StatusOr<Tree> child =
-        node.IsMap() ? TreeOf(item.second, depth + 1) : TreeOf(item, depth + 1);
-    if (!child.ok()) return child;
-    if (node.IsMap()) child->name = item.first.Scalar();
-    tree.children.push_back(*std::move(child));
+  for (const text::Node& child : node.children) {
+    STELE_TRY_ASSIGN(tree.children.emplace_back(), TreeOf(child, depth + 1));
   }
   return tree;
 }
@@ -52,20 +47,11 @@ std::optional<std::string> AfterFlag(const std::string& word, const std::string&
 }  // namespace
 
 absl::StatusOr<Tree> ParseDocument(const std::string& text) {
-  // YAML::LoadAll never returns after a stray comma, and aliases can multiply a tree.
-  if (text::Report report; !text::ParseLiteralYaml(text, "the text", report)) {
-    return report.status();
+  STELE_TRY_ASSIGN(const auto documents, text::ParseYamlAsWritten(text, "the text"));
+  if (documents.size() != 1 || documents[0].kind != text::Node::Kind::kMap) {
+    return absl::InvalidArgumentError("it must have one YAML document with fields");
   }
-  try {
-    std::vector<YAML::Node> documents = YAML::LoadAll(text);
-    std::erase_if(documents, [](const YAML::Node& node) { return node.IsNull(); });
-    if (documents.size() != 1 || !documents[0].IsMap()) {
-      return absl::InvalidArgumentError("it must have one YAML document with fields");
-    }
-    return TreeOf(documents[0], 0);
-  } catch (const YAML::Exception& error) {
-    return absl::InvalidArgumentError(absl::StrCat("line ", error.mark.line + 1, ": ", error.msg));
-  }
+  return TreeOf(documents[0], 0);
 }
 
 std::string DocumentText(const Tree& document) {

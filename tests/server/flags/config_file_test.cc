@@ -181,7 +181,16 @@ peer-transport-security: {<<: *tls}
   EXPECT_EQ(options.max_txn_ops, 3U);
   EXPECT_TRUE(options.peer_auto_tls);
   EXPECT_THAT(ErrorIn("<<: 7\n"), HasSubstr("must be a mapping"));
-  EXPECT_THAT(ErrorIn("<<: &self {<<: [*self, *self]}\n"), HasSubstr("too many merges"));
+  EXPECT_THAT(ErrorIn("<<: &self {<<: [*self, *self]}\n"), HasSubstr("inside its anchor"));
+}
+
+TEST_F(ConfigFileTest, AQuoteThatIsNeverClosedDoesNotSwallowTheRest) {
+  EXPECT_THAT(ErrorIn("name: \"a\nclient-transport-security: {auto-tls: true}\n"),
+              HasSubstr("a quote above is never closed"));
+}
+
+TEST_F(ConfigFileTest, OnlyTheFirstDocumentIsRead) {
+  EXPECT_EQ(OptionsOf(File("---\nname: a\n---\nname: [b\n")).name, "a");
 }
 
 TEST_F(ConfigFileTest, KeysInAnyCaseAndNumbersInAnySpelling) {
