@@ -74,8 +74,8 @@ ProposeResult Core::Propose(Payload data) {
   if (forwarding_bytes_ > 0 && forwarding_bytes_ + bytes > config_.uncommitted_bytes_max) {
     return ProposeResult::kOverloaded;
   }
-  if (forwarding_.bound_to != BoundTerm()) FlushForwarded();
-  forwarding_.bound_to = BoundTerm();
+  if (forwarding_.bound_to != term_) FlushForwarded();
+  forwarding_.bound_to = term_;
   forwarding_bytes_ += bytes;
   forwarding_.data.push_back(std::move(data));
   return ProposeResult::kAccepted;
@@ -92,15 +92,11 @@ ProposeResult Core::ProposeAsLeader(Payload data) {
   return ProposeResult::kAccepted;
 }
 
-Term Core::BoundTerm() const {
-  return config_.binds_proposals && (IsLeader() || binding_term_ == term_) ? term_ : Term{0};
-}
-
 void Core::FlushForwarded() {
   if (forwarding_.data.empty()) return;
   ForwardedProposal proposals = std::exchange(forwarding_, {});
   forwarding_bytes_ = 0;
-  const bool is_outdated = proposals.bound_to != Term{0} && proposals.bound_to != term_;
+  const bool is_outdated = proposals.bound_to != term_;
   // Nobody knows how long the sync of a new term takes, and the clients may give up meanwhile.
   if (leader_ == kNoNode || IsLeader() || !is_term_durable() || is_outdated) {
     Take(&proposals);
@@ -303,7 +299,7 @@ void Core::SendAt(Term term, NodeId to, MessageBody body) {
   if (is_ack && Has(Mutation::kAckBeforePersist)) may_overtake = true;
   if (is_vote && Has(Mutation::kVoteBeforePersist)) may_overtake = true;
   std::vector<Message>& out = may_overtake ? messages_ : messages_after_persist_;
-  out.push_back({config_.id, to, term, std::move(body), IsLeader() && config_.binds_proposals});
+  out.push_back({config_.id, to, term, std::move(body)});
 }
 
 void Core::Trace(const TraceEvent& event) const {

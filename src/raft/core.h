@@ -39,7 +39,6 @@ class Core {
   ProposeResult Propose(Payload data);
   ProposeResult ProposeConfState(const ConfState& next, std::string_view context);
   ProposeResult ReadIndex(std::uint64_t request_id);
-  Term BoundTerm() const;
   bool CanOverlapReadRound() const;
   void StartReadRound();
   std::optional<Index> ReadIndexWith(NodeId member, Term term) const;
@@ -225,7 +224,6 @@ class Core {
 
   // Follower only.
   std::uint64_t request_id_;      // of its newest ReadIndexRequest; starts at random per life
-  Term binding_term_;             // the last one whose leader binds proposals
   ForwardedProposal forwarding_;  // proposals for the leader, sent with the next Ready
   std::uint64_t forwarding_bytes_ = 0;
 

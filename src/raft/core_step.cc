@@ -117,7 +117,6 @@ bool Core::FollowSender(const Message& message) {
     ResetElectionTimer();
   }
   election_elapsed_ = 0;
-  if (message.binds_proposals) binding_term_ = term_;
   return true;
 }
 
@@ -167,7 +166,6 @@ void Core::On(const Message& message, const TimeoutNow& timeout_now) {
 // What this node cannot take goes back to its sender: a leader that hands leadership over may be
 // about to end, and would take it along.
 void Core::On(const Message& message, ForwardedProposal& proposal) {
-  if (!config_.binds_proposals && proposal.bound_to != Term{0}) return;
   if (message.term == kReturned) {
     // To whoever waits for them, or does not any more, even if this node leads by now.
     Trace(ProposalsReturned{proposal.data.size()});

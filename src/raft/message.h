@@ -88,7 +88,6 @@ struct Message {
   NodeId to;
   Term term;  // the sender's term; of a pre-vote, the term it would campaign in
   MessageBody body;
-  bool binds_proposals = false;  // the sender leads, and respects ForwardedProposal::bound_to
 };
 
 }  // namespace stele::raft

@@ -39,7 +39,6 @@ ProposeResult RawNode::ProposeConfState(const ConfState& next, std::string_view 
 
 ProposeResult RawNode::ReadIndex(std::uint64_t request_id) { return core_->ReadIndex(request_id); }
 
-Term RawNode::BoundTerm() const { return core_->BoundTerm(); }
 bool RawNode::CanOverlapReadRound() const { return core_->CanOverlapReadRound(); }
 void RawNode::OverlapReadRound() { core_->StartReadRound(); }
 

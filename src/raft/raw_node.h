@@ -39,7 +39,6 @@ struct Config {
   std::uint64_t pending_reads_max = 100'000;
   // Whether this committed entry may be applied before it is durable on this node. Null: none may.
   bool (*applies_unsynced)(const Entry&) = nullptr;
-  bool binds_proposals = true;          // false: as release 0.4.0, for tests
   bool check_invariants = false;        // also those whose cost grows with the log
   Mutation mutation = Mutation::kNone;  // a planted bug, for tests
 };
@@ -103,9 +102,8 @@ class RawNode {
   // A message of another member. Stale or senseless ones are dropped and traced.
   void Step(Message message);
 
+  // An accepted proposal can become an entry of the present term only.
   ProposeResult Propose(Payload data);
-  // The only term of which an entry can come from a Propose now; 0 if it can be any.
-  Term BoundTerm() const;
   // At most one config change is in flight; the leader must have committed in its term; `next` must
   // be a valid successor of the newest config (conf_change.h). Not forwarded: leader only. The
   // entry carries `context` to whoever applies it.

@@ -384,18 +384,14 @@ TEST_F(PaperTest, ProposalsThatReachNoLeaderComeBack) {
   EXPECT_EQ(Sent<ForwardedProposal>().size(), 1U);
 }
 
-TEST_F(PaperTest, AProposalIsBoundOnlyIfTheLeaderKeepsTheRule) {
+TEST_F(PaperTest, AForwardedProposalIsBoundToItsTerm) {
   Start();
   Receive(2, 1, Heartbeat{Index{0}, 1});
-  EXPECT_EQ(raw().BoundTerm(), Term{0});
-  raw().Step({NodeId{3}, kSelf, Term{2}, Heartbeat{Index{0}, 1}, /*binds_proposals=*/true});
-  Settle();
+  Receive(3, 2, Heartbeat{Index{0}, 1});
   ASSERT_EQ(raw().Propose("a"), ProposeResult::kAccepted);
   Settle();
   ASSERT_EQ(Sent<ForwardedProposal>().size(), 1U);
   EXPECT_EQ(Sent<ForwardedProposal>()[0].bound_to, Term{2});
-  Receive(2, 3, Heartbeat{Index{0}, 1});
-  EXPECT_EQ(raw().BoundTerm(), Term{0});
 }
 
 TEST_F(PaperTest, ALeaderReturnsAProposalThatIsBoundToAnEarlierTerm) {

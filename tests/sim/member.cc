@@ -200,8 +200,6 @@ std::unique_ptr<raft::RawNode> Member::MakeRawNode(const storage::LogStore& log)
   config.applies_unsynced = server::AppliesUnsynced;
   config.check_invariants = swarm.check_deeply;
   config.mutation = around_.bug.mutation;
-  // Every fourth life of a member treats proposals as release 0.4.0 does.
-  config.binds_proposals = (id_.value + life_) % 4 != 0;
   return std::make_unique<raft::RawNode>(
       config, log, log.hard_state(), log.base_conf_state(), applied().index,
       [this](std::uint64_t bound) { return random_.Below(bound); }, this);

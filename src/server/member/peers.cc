@@ -163,7 +163,7 @@ void Peers::MakeSnapshotReceiver(std::function<void()> foreign_snapshot) {
     replica_.raft_loop().Post(PeerInput{std::move(messages)});
   };
   outputs.clean_up = [this] { storage_.store()->RemoveObsolete(); };
-  // A leader that runs release 0.1.0 does not introduce its history when it connects.
+  // The last check before the store is replaced looks at the data, not at what its sender says.
   outputs.check = [this, refuse = std::move(foreign_snapshot)](raft::NodeId sender,
                                                                const std::string& dir) {
     STELE_TRY_ASSIGN(const stelepb::History history, ReadStoredHistory(storage_.disk(), dir));

@@ -122,7 +122,7 @@ void EncodeMessage(const raft::Message& message, stelepb::RaftMessage* wire) {
   wire->set_from(message.from.value);
   wire->set_to(message.to.value);
   wire->set_term(message.term.value);
-  wire->set_binds_proposals(message.binds_proposals);
+  wire->set_binds_proposals(true);
   std::visit(
       Overloaded{
           [&](const raft::RequestVote& body) {
@@ -174,7 +174,7 @@ std::optional<raft::Message> DecodeMessage(stelepb::RaftMessage wire) {
   std::optional<raft::MessageBody> body = DecodeBody(wire);
   if (!body) return std::nullopt;
   return raft::Message{raft::NodeId{wire.from()}, raft::NodeId{wire.to()}, raft::Term{wire.term()},
-                       *std::move(body), wire.binds_proposals()};
+                       *std::move(body)};
 }
 
 void EncodeConfState(const raft::ConfState& conf_state, stelepb::RaftConfState* wire) {

@@ -310,7 +310,6 @@ void PeerTransport::AskAdmission(
                 for (PeerAddress& other : OthersOf(members, identity_.self)) {
                   if (!links_.contains(other.id)) Announce(std::move(other));
                 }
-                reply.mutable_history()->set_id(reply.history_id());  // all that 0.1.0 sends
                 answer(Admission::Answer{reply.known_epoch(),
                                          reply.acked_index(),
                                          {{reply.applied_index()}, VotersOf(members), members},

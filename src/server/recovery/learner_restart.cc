@@ -10,10 +10,8 @@ namespace {
 constexpr absl::Duration kRestartCallTimeout = absl::Seconds(2);
 constexpr absl::Duration kRestartPause = absl::Milliseconds(200);
 
-// A leader of release 0.6.0 or earlier responds that the member exists.
 bool IsFinalRefusal(const absl::Status& status) {
-  return status == MemberNotLearnerError() || status == MemberExistsError() ||
-         status == MemberNotFoundError();
+  return status == MemberNotLearnerError() || status == MemberNotFoundError();
 }
 
 }  // namespace

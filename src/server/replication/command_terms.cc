@@ -26,7 +26,7 @@ absl::Status CheckRuleOfSetting(const std::string& name, storage::ApplyRule rule
   }
   if (rule < storage::ApplyRule::kSettings) {
     return absl::FailedPreconditionError(
-        "stele: this needs Stele 0.3.0 or later on every member; upgrade the other members first");
+        "stele: not every member has been started since the upgrade; start or remove the others");
   }
   if (NeedsFinalizedCluster(name) && rule < storage::ApplyRule::kRevocations) {
     return NotFinalizedError("revoking a certificate");

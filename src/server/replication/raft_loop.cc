@@ -219,9 +219,8 @@ void RaftLoop::WatchPace() {
 
 raft::ProposeResult RaftLoop::Propose(const ProposalInput& proposal) {
   const raft::ProposeResult result = node_->Propose(proposal.data);
-  const raft::Term term = node_->BoundTerm();
-  if (result == raft::ProposeResult::kAccepted && term != raft::Term{0} && !node_->DecidesAlone()) {
-    bound_.Add(proposal.request_id, term, proposal.data);
+  if (result == raft::ProposeResult::kAccepted && !node_->DecidesAlone()) {
+    bound_.Add(proposal.request_id, node_->term(), proposal.data);
   }
   return result;
 }

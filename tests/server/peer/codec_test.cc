@@ -119,12 +119,12 @@ TEST(MemberIdsTest, DependOnUrlsAndTokenButNotOnOrder) {
   EXPECT_NE(ClusterIdOf({1, 2, 3}), ClusterIdOf({1, 2}));
 }
 
-TEST(BoundProposalCodecTest, TheLastReleaseSeesNoData) {
+TEST(BoundProposalCodecTest, ItHasTheFieldsThatTheLastReleaseReads) {
   stelepb::RaftMessage wire;
-  EncodeMessage({{1}, {2}, {3}, raft::ForwardedProposal{{"x"}, {3}}, true}, &wire);
+  EncodeMessage({{1}, {2}, {3}, raft::ForwardedProposal{{"x"}, {3}}}, &wire);
   EXPECT_TRUE(wire.forwarded_proposal().data().empty());
   const raft::Message decoded = DecodeMessage(wire).value();
-  EXPECT_TRUE(decoded.binds_proposals);
+  EXPECT_TRUE(wire.binds_proposals());
   EXPECT_EQ(std::get<raft::ForwardedProposal>(decoded.body).bound_to, raft::Term{3});
   EXPECT_EQ(std::get<raft::ForwardedProposal>(decoded.body).data.at(0).view(), "x");
 }
