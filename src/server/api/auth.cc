@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "src/base/pki/revocation_changes.h"
+#include "src/raft/check.h"
 #include "src/server/api/auth_change.h"
 #include "src/server/auth/password.h"
 #include "src/server/auth/token_table.h"
@@ -45,7 +46,7 @@ class Login : public std::enable_shared_from_this<Login> {
 
   void Admit() {
     if (MayTry()) return Start();
-    if (limits_.queue == nullptr) return Refuse();
+    STELE_CHECK(limits_.queue != nullptr);
     call_->StepAside();
     const bool waits =
         limits_.queue->Add(FailedLogins::NameOf(user_, call_->peer()), call_,
@@ -80,8 +81,7 @@ class Login : public std::enable_shared_from_this<Login> {
   void Look(const Reader::View& view) {
     if (call_->ended()) return;
     // Guesses that were sent all at once have been admitted before the first of them failed.
-    const bool has_turn = turn_ != nullptr || limits_.queue == nullptr;
-    if (!has_turn && !MayTry()) return Admit();
+    if (turn_ == nullptr && !MayTry()) return Admit();
     const authpb::User* user = view->auth().FindUser(user_);
     const bool has_password = user != nullptr && !user->options().no_password();
     const std::string hash = has_password ? user->password() : std::string();
@@ -106,7 +106,7 @@ class Login : public std::enable_shared_from_this<Login> {
 
   void Fail(const absl::Status& status) {
     // A password that was just refused is no new guess, and costs no hash.
-    if (!absl::IsUnavailable(status) && (!is_repeated_ || limits_.queue == nullptr)) {
+    if (!absl::IsUnavailable(status) && !is_repeated_) {
       limits_.failures->OnFailure(user_, call_->peer(), ports_.now());
       if (turn_ != nullptr) turn_->was_new_guess = true;
     }

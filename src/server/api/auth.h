@@ -20,7 +20,7 @@ struct AuthLimits {
   std::function<bool(absl::AnyInvocable<void()>)> in_hash_pool = nullptr;
   const TokenSigner* signer = nullptr;  // none: tokens are simple
   std::shared_ptr<FailedLogins> failures = std::make_shared<FailedLogins>(0);
-  // Where logins wait after too many failures. Null: they are refused, and repeated failures count.
+  // Where logins wait after too many failures. Null only if `failures` has no limit.
   std::shared_ptr<LoginQueue> queue = nullptr;
   std::shared_ptr<CheckedPasswords> passwords = std::make_shared<CheckedPasswords>();
 };

@@ -40,10 +40,6 @@ class Places : public std::enable_shared_from_this<Places> {
       const std::lock_guard lock(mutex_);
       if (taken_ >= limits_.streams_max) {
         hits_->Note(Limit::kSnapshots);
-        if (limits_.refuses_more) {
-          return call->Finish(
-              absl::ResourceExhaustedError("stele: too many snapshots in progress"));
-        }
         // Now and then, so that a flood of cancelled calls takes neither memory nor time.
         if (waiting_.size() > 2 * live_calls_) DropEnded();
         waiting_.push_back({call, std::move(start)});
@@ -58,9 +54,7 @@ class Places : public std::enable_shared_from_this<Places> {
   absl::Status Shortage() {
     const std::lock_guard lock(mutex_);
     DropEnded();
-    if (waiting_.empty() && !limits_.refuses_more && !limits_.disk_is_short()) {
-      return absl::OkStatus();
-    }
+    if (waiting_.empty() && !limits_.disk_is_short()) return absl::OkStatus();
     return absl::UnavailableError(
         "stele: the client does not read the snapshot, and its place or disk space is needed");
   }

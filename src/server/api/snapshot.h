@@ -12,9 +12,8 @@ namespace stele::server {
 
 struct SnapshotLimits {
   std::uint64_t bytes_per_second = 0;  // to each client; 0: no bound
-  // How many backups a member makes at a time.
+  // How many backups a member makes at a time. Further ones wait for their turn.
   int streams_max = 2;
-  bool refuses_more = false;  // otherwise they wait for their turn
   // Any thread. A backup keeps the files that it reads on the disk.
   std::function<bool()> disk_is_short = [] { return false; };
 };

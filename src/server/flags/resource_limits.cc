@@ -43,6 +43,11 @@ void PlanConnections(const Options& options, std::uint64_t memory_bytes, std::si
   limits->connections_cause = all == by_files
                                   ? absl::StrCat("the open-file limit of ", open_files)
                                   : absl::StrCat("the memory of ", memory_bytes / kOneMiB, " MiB");
+  if (options.max_connections == 0 || options.max_connections >= limits->connections) return;
+  limits->connections = options.max_connections;
+  limits->reserved_connections =
+      std::min(limits->reserved_connections, std::max<std::size_t>(limits->connections / 64, 8));
+  limits->connections_cause = "--stele-max-connections";
 }
 
 }  // namespace
@@ -64,16 +69,16 @@ ResourceLimits PlanResourceLimits(const Options& options, std::uint64_t memory_b
   // An open call takes about 2 KiB, a waiting write less besides its request, and a lease 256
   // bytes.
   limits.open_calls = flag_or(options.max_open_calls, 2 * share / (2 * kOneKiB));
-  limits.light_calls = options.max_open_calls != 0 ? 0 : limits.open_calls / 32;
+  limits.light_calls = limits.open_calls / 32;
   limits.silent_calls = flag_or(options.max_silent_calls, share / 2 / (2 * kOneKiB));
   limits.pending_writes = flag_or(options.max_pending_writes, share / kOneKiB);
   // A waiting write is in memory about three times, and the leader also has those of the others.
   limits.pending_write_bytes =
       std::max(share - 16 * kOneMiB, (options.max_pending_writes != 0 ? 256 : 16) * kOneMiB);
   limits.leases = flag_or(options.max_leases, 2 * share / 256);
-  limits.scarce_leases = flag_or(options.max_leases, limits.leases / 4 * 3);
+  limits.scarce_leases = limits.leases - limits.leases / 4;
   limits.watch_bytes = flag_or(options.watch_memory_bytes, 2 * share);
-  limits.scarce_watch_bytes = flag_or(options.watch_memory_bytes, limits.watch_bytes / 4 * 3);
+  limits.scarce_watch_bytes = limits.watch_bytes / 4 * 3;
   limits.long_watch_bytes = std::max(64 * kOneMiB, share / 2);
   limits.unread_watch_bytes = std::max(kOneMiB, share / 32);
   limits.waiting_logins = std::max<std::size_t>(4096, share / (8 * kOneKiB));
@@ -81,9 +86,8 @@ ResourceLimits PlanResourceLimits(const Options& options, std::uint64_t memory_b
   const std::size_t snapshots = options.snapshot_format != "stele"
                                     ? std::min(share / (16 * kOneMiB), open_files / 1024)
                                     : std::min(share / (2 * kOneMiB), open_files / 64);
-  limits.snapshots = static_cast<int>(options.Given("stele-max-snapshots")
-                                          ? options.max_snapshots
-                                          : std::clamp<std::size_t>(snapshots, 2, 64));
+  limits.snapshots =
+      static_cast<int>(flag_or(options.max_snapshots, std::clamp<std::size_t>(snapshots, 2, 64)));
   return limits;
 }
 

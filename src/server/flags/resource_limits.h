@@ -1,5 +1,5 @@
 // The limits on what clients may use (docs/limits.md). Each follows from the member's memory or its
-// limit of open files, unless a flag sets it.
+// limit of open files, unless a flag sets the number. No flag changes what happens at the limit.
 #pragma once
 
 #include <cstddef>

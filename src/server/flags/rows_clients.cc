@@ -9,8 +9,8 @@ FlagGroup ClientLimitFlags() {
       "Client limits",
       {
           Works("stele-max-connections", FlagKind::kUint, "0", &Options::max_connections,
-                "Maximum connections on the port of --listen-client-urls. At the limit, idle "
-                "connections are closed first. 0: as many as open files and memory allow."),
+                "Maximum connections on all client ports. At the limit, idle connections are "
+                "closed first. 0: as many as open files and memory allow."),
           Works("stele-max-header-bytes", FlagKind::kUint32, "0", &Options::max_header_bytes,
                 "Maximum size of a request's headers, at least 4096. 0: 32 KiB to 1 MiB, by the "
                 "member's memory."),
@@ -23,10 +23,10 @@ FlagGroup ClientLimitFlags() {
                 "0: none."),
           Works("stele-stream-reset-rate", FlagKind::kUint, "0", &Options::stream_reset_rate,
                 "Maximum RPC cancellations per second on one connection, with bursts of five times "
-                "as many. 0: a connection that floods is read more slowly, and stays open."),
+                "as many. A connection that floods is read more slowly. 0: 200."),
           Works("stele-control-frame-rate", FlagKind::kUint, "0", &Options::control_frame_rate,
                 "Maximum HTTP/2 control frames per second on one connection, with bursts of ten "
-                "times as many. 0: a connection that floods is read more slowly, and stays open."),
+                "times as many. A connection that floods is read more slowly. 0: 1,000."),
           Works("stele-client-memory-bytes", FlagKind::kUint, "0", &Options::client_memory_bytes,
                 "Memory for incomplete requests and unread responses. Above it, stalled clients "
                 "are disconnected. 0: 3/8 of the member's memory, less 64 MiB."),
@@ -55,10 +55,10 @@ FlagGroup ClientLimitFlags() {
                 "than its default. 0: 3/8 of the member's memory less 32 MiB, at most 2 GiB."),
           Works("stele-failed-login-rate", FlagKind::kUint, "10", &Options::failed_login_rate,
                 "Maximum failed logins per second for one user from one address. Further logins "
-                "wait for their turn, or are refused if this flag is given. 0: no limit."),
-          Works("stele-max-snapshots", FlagKind::kUint32, "2", &Options::max_snapshots,
-                "Maximum concurrent backups; further ones are refused. Without this flag, the "
-                "member makes up to 64 at once, and further ones wait for their turn."),
+                "wait for their turn. 0: no limit."),
+          Works("stele-max-snapshots", FlagKind::kUint32, "0", &Options::max_snapshots,
+                "Maximum concurrent backups; further ones wait for their turn. 0: 2 to 64, by the "
+                "member's memory and open files."),
       },
   };
 }

@@ -29,9 +29,7 @@ void DropSilentPeers(const Common& common, Replica* replica, stelepb::ReportResp
   }
 }
 
-// Null if the operator has set a rate, beyond which logins are refused.
 std::shared_ptr<LoginQueue> MakeLoginQueue(const Common& common, const ClientPorts& ports) {
-  if (common.options.Given("stele-failed-login-rate")) return nullptr;
   return std::make_shared<LoginQueue>(
       absl::Seconds(1) / static_cast<double>(common.options.failed_login_rate),
       common.resource_limits.unfinished_bytes / 4, ports.after);
@@ -142,8 +140,7 @@ void ClientServices::MakeMethods(const Dependencies& deps, const ClientPorts& po
                  [keeper = &deps.replica->lease_keeper()] { return keeper->lease_count(); },
                  limits.scarce_leases},
        .range_stream = {options.max_request_bytes},
-       .snapshot = {options.backup_bandwidth, limits.snapshots,
-                    options.Given("stele-max-snapshots"), deps.disk_is_short},
+       .snapshot = {options.backup_bandwidth, limits.snapshots, deps.disk_is_short},
        .auth = {.bcrypt_cost = static_cast<int>(options.bcrypt_cost),
                 .in_hash_pool = [hashes = &deps.threads->hashes(), most = limits.waiting_logins](
                                     auto task) { return hashes->Post(std::move(task), most); },

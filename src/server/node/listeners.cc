@@ -79,13 +79,13 @@ FrontOptions ClientFrontOptions(const Common& common, const std::vector<std::str
   front.header_timeout = or_never(options.header_timeout);
   front.receive_stall_timeout = or_never(options.stall_timeout);
   front.write_stall_timeout = or_never(options.stall_timeout);
-  front.closes_for_stream_resets = options.stream_reset_rate != 0;
-  if (front.closes_for_stream_resets) {
+  front.closes_for_stream_resets = false;
+  if (options.stream_reset_rate != 0) {
     front.stream_reset_per_second = options.stream_reset_rate;
     front.stream_reset_burst = 5 * options.stream_reset_rate;
   }
-  front.closes_for_control_frames = options.control_frame_rate != 0;
-  if (front.closes_for_control_frames) {
+  front.closes_for_control_frames = false;
+  if (options.control_frame_rate != 0) {
     front.control_frame_per_second = options.control_frame_rate;
     front.control_frame_burst = 10 * options.control_frame_rate;
   }
@@ -184,7 +184,6 @@ absl::Status Listeners::BindFronts(const MethodRows* peer_methods) {
   peer_front_ = std::make_unique<Front>(PeerFrontOptions(options_, security_.peer_port()));
   FrontOptions client = ClientPort(options_.listen_client_urls);
   if (options_.listen_client_http_urls.empty()) ServeHttp(&client);
-  if (options_.max_connections != 0) client.max_connections = options_.max_connections;
   client_front_ = std::make_unique<Front>(std::move(client));
   absl::Status status =
       Prefix("--listen-peer-urls: ", peer_front_->Bind(peer_methods, services_.public_http()));

@@ -124,7 +124,8 @@ class WebSocketTest(MembersTest):
         self.expect_end(self.connect("watch", []), "must be a JSON object")
         socket = self.connect("watch")
         socket.sock.sendall(ABNF.create_frame(b"", ABNF.OPCODE_PING).format() * 5000)
-        self.expect_end(socket, "too many frames")
+        self.member.wait_until("noted the flood", lambda: self.member.metric(
+            "stele_limit_hits_total", limit="control_frames") > 0)
 
 
 if __name__ == "__main__":

@@ -147,15 +147,19 @@ class LimitsTest(unittest.TestCase):
         backup = client.stream("Maintenance", "Snapshot")
         self.addCleanup(backup.cancel)
         next(backup)
-        self.expect_hit("snapshots", lambda: self.assertEqual(
-            failure_of(lambda: list(client.stream("Maintenance", "Snapshot")))[0],
-            "RESOURCE_EXHAUSTED"))
+        waiting = []
+        self.expect_hit("snapshots",
+                        lambda: waiting.append(client.stream("Maintenance", "Snapshot")))
+        backup.cancel()
+        self.assertGreater(sum(len(piece.blob) for piece in waiting[0]), 30_000_000)
         client.call("Auth", "UserAdd", name="root", password="right")
         client.call("Auth", "UserGrantRole", user="root", role="root")
         client.call("Auth", "AuthEnable")
-        self.expect_hit("logins", lambda: self.assertIn(TOO_MANY, [
-            failure_of(lambda: client.call("Auth", "Authenticate", name="root", password="wrong"))
-            for _ in range(5)]))
+        self.expect_hit("logins", lambda: self.assertEqual({"INVALID_ARGUMENT"}, {
+            failure_of(lambda: client.call("Auth", "Authenticate", name="root",
+                                           password=f"guess {number}"))[0]
+            for number in range(4)}))
+        client.login("root", "right")
 
     def refuses_watches(self, client):
         """Three on a stream, and seven altogether."""

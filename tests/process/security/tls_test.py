@@ -176,14 +176,12 @@ class TlsTest(unittest.TestCase):
             self.assertEqual(curl(url, "--ciphers", "ECDHE-ECDSA-AES128-GCM-SHA256", "--tls-max", "1.2",
                                   *self.curl_words("nothing"))[0], 35)
 
-    def test_pings_without_a_call_are_answered_until_they_are_a_flood(self):
+    def test_pings_without_a_call_are_answered_also_beyond_the_rate(self):
         """As jetcd and the client of .NET send them, and as etcd takes them over TLS only."""
         member = self.start([*self.shown(), "--stele-control-frame-rate=5"]).await_ready()
         tls = ssl.create_default_context(cafile=self.authority.certificate)
         with RawConnection(member.urls["client"].removeprefix("https://"), tls=tls) as connection:
-            self.assertTrue(all(connection.ping(b"%08d" % i) for i in range(20)))
-            self.assertFalse(all(connection.ping(b"%08d" % i) for i in range(20, 2000)))
-            self.assertEqual(connection.goaway, 11)  # ENHANCE_YOUR_CALM
+            self.assertTrue(all(connection.ping(b"%08d" % i) for i in range(100)))
 
     def members_in_tls(self, flags):
         cluster = Cluster(SERVER, self.directory / f"cluster-{len(flags)}", flags=flags, scheme="https").start()

@@ -49,11 +49,15 @@ TEST(ResourceLimitsTest, AFlagReplacesOnlyItsOwnLimit) {
   Options options;
   options.client_memory_bytes = kMebibyte;
   options.watch_memory_bytes = 2000;
-  options.origins["stele-max-snapshots"] = "--stele-max-snapshots";
+  options.max_snapshots = 1;
+  options.max_connections = 20;
   const ResourceLimits limits = PlanResourceLimits(options, 8192 * kMebibyte, 1024);
   EXPECT_EQ(limits.memory_bytes, kMebibyte);
-  EXPECT_EQ(limits.scarce_watch_bytes, 2000U);
-  EXPECT_EQ(limits.snapshots, 0);
+  EXPECT_EQ(limits.watch_bytes, 2000U);
+  EXPECT_EQ(limits.scarce_watch_bytes, 1500U);
+  EXPECT_EQ(limits.snapshots, 1);
+  EXPECT_EQ(limits.connections, 20U);
+  EXPECT_GT(limits.reserved_connections, 0U);
   EXPECT_EQ(limits.open_calls, PlanResourceLimits({}, 8192 * kMebibyte, 1024).open_calls);
 }
 
@@ -63,8 +67,8 @@ TEST(ResourceLimitsTest, AFlagGetsWhatItAsksForInLittleMemory) {
   options.max_connections = 20'000;
   options.max_pending_writes = 20'000;
   const ResourceLimits limits = PlanResourceLimits(options, 256 * kMebibyte, 65'536);
-  EXPECT_GE(limits.connections, 20'000U);
-  EXPECT_EQ(limits.connections_cause, "the open-file limit of 65536");
+  EXPECT_EQ(limits.connections, 20'000U);
+  EXPECT_EQ(limits.connections_cause, "--stele-max-connections");
   EXPECT_EQ(limits.pending_write_bytes, 256 * kMebibyte);
 }
 
