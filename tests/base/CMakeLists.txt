@@ -1,2 +1,2 @@
 stele_test(stele_scheduling_test SOURCES scheduling_test.cc LIBS stele_base stele_engine_rocks)
-stele_test(stele_text_file_test SOURCES status_macros_test.cc text_file_test.cc LIBS stele_text_files)
+stele_test(stele_text_file_test SOURCES invariants_test.cc status_macros_test.cc text_file_test.cc LIBS stele_text_files)

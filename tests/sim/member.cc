@@ -206,6 +206,7 @@ std::unique_ptr<raft::RawNode> Member::MakeRawNode(const storage::LogStore& log)
 }
 
 void Member::MakeLoop(std::unique_ptr<storage::LogStore> log) {
+  const Invariants::Scope checked(&invariants_);
   server::RaftLoop::Options options;
   options.tick_interval = absl::Microseconds(around_.swarm->tick);
   options.election_timeout = options.tick_interval * around_.swarm->election_ticks;
@@ -276,7 +277,9 @@ void Member::RunLoop() {
   const std::uint64_t handovers_before = handovers.value();
   bool worked = false;
   try {
+    const Invariants::Scope checked(&invariants_);
     worked = process_->loop->RunOnce();
+    invariants_.CheckAll();
   } catch (const ProcessDeath&) {
     in_pass_ = false;
     return OnProcessDeath(/*in_pass=*/true);

@@ -10,6 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "proto/command.pb.h"
+#include "src/base/invariants.h"
 #include "src/raft/trace.h"
 #include "src/server/replication/proposals.h"
 #include "src/server/replication/raft_loop.h"
@@ -131,6 +132,7 @@ class Member final : public server::Transport, public raft::TraceSink, public se
 
   std::unique_ptr<storage::FlushFence> fence_;  // of the newest life; outlives its store
   const std::unique_ptr<Application> application_;
+  Invariants invariants_;
   std::unique_ptr<Process> process_;
   std::uint64_t life_ = 0;
   bool in_pass_ = false;

@@ -13,6 +13,7 @@
 #include "src/features/backup/archive/losses.h"
 #include "src/features/backup/archive/source_time.h"
 #include "src/features/backup/leader_source.h"
+#include "src/raft/check.h"
 
 namespace stele::server {
 namespace {
@@ -276,6 +277,14 @@ void Archiver::Report(stelepb::BackupReport* report) const {
       covered_ms_ != 0 && (covered_ms_ >= leads_since_ms_ || !report->error().empty());
   const std::int64_t since_ms = is_known ? covered_ms_ : leads_since_ms_;
   report->set_lag_ms(std::abs(member_.host->UnixMilliseconds() - since_ms));
+}
+
+void Archiver::CheckInvariants() const {
+  const std::lock_guard lock(mutex_);
+  STELE_CHECK((thread_ == nullptr) == (verifier_thread_ == nullptr));
+  STELE_CHECK_IMPLIES(give_up_at_ns_ != 0, thread_ == nullptr);
+  STELE_CHECK_IMPLIES(!leads_,
+                      covered_ms_ == 0 && error_.empty() && problems_.empty() && !is_stopped_);
 }
 
 }  // namespace stele::server

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "src/base/invariants.h"
 #include "src/features/backup/archive/uploader.h"
 #include "src/features/backup/backup_member.h"
 #include "src/features/backup/backup_settings.h"
@@ -70,6 +71,11 @@ class Archiver {
   std::int64_t leads_since_ms_ = 0;
   std::int64_t failures_ = 0;
   std::string error_;
+
+  // Both threads run or neither does, and none after Stop. Only a leader has the results of
+  // uploads.
+  void CheckInvariants() const;
+  const CheckedEachStep checked_{[this] { CheckInvariants(); }};
 };
 
 }  // namespace stele::server

@@ -9,6 +9,7 @@
 #include "src/base/status_macros.h"
 #include "src/features/backup/backup_settings.h"
 #include "src/features/backup/leader_source.h"
+#include "src/raft/check.h"
 
 namespace stele::server {
 namespace {
@@ -231,6 +232,12 @@ std::optional<archive::SegmentContent> PastStores::OwnLogAfter(std::uint64_t ind
   auto entries = source.Entries(index + 1, last, member_.hold_bytes);
   if (!entries.ok() || entries->back().id.index.value != last) return std::nullopt;
   return archive::SegmentContent{*std::move(entries), 0, std::nullopt};
+}
+
+void PastStores::CheckInvariants() const {
+  const std::lock_guard lock(mutex_);
+  STELE_CHECK(stores_.size() <= kPastStoresMax && answers_.size() <= kPastStoresMax);
+  STELE_CHECK_IMPLIES(question_, thread_ != nullptr || is_stopping_);
 }
 
 }  // namespace stele::server

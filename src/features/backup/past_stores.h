@@ -11,6 +11,7 @@
 #include <string>
 
 #include "absl/time/time.h"
+#include "src/base/invariants.h"
 #include "src/features/backup/archive/archive_chain.h"
 #include "src/features/backup/archive/replay.h"
 #include "src/features/backup/backup_member.h"
@@ -57,12 +58,16 @@ class PastStores {
   std::atomic<bool> is_stopping_ = false;
   std::list<std::shared_ptr<Store>> stores_;  // the thread's; last used first
 
-  std::mutex mutex_;  // guards what follows
+  mutable std::mutex mutex_;  // guards what follows
   std::unique_ptr<Worker> thread_;
   std::optional<Question> question_;  // being prepared
   absl::Duration asked_;              // when a client last waited for it
   std::string progress_;
   std::list<Answer> answers_;  // newest first
+
+  // The stores and the answers are bounded, and a question has a thread that prepares it.
+  void CheckInvariants() const;
+  const CheckedEachStep checked_{[this] { CheckInvariants(); }};
 };
 
 }  // namespace stele::server

@@ -10,6 +10,7 @@
 #include "src/features/follow/source_clients.h"
 #include "src/features/follow/source_leases.h"
 #include "src/features/follow/source_users.h"
+#include "src/raft/check.h"
 
 namespace stele::server {
 namespace {
@@ -165,6 +166,12 @@ absl::StatusOr<std::int64_t> Fallback::CheckEtcd() const {
   }
   if (member_.Leads()) GiveWay(member_, **view, verdict).IgnoreError();  // the next look repeats it
   return absl::CancelledError();
+}
+
+void Fallback::CheckInvariants() const {
+  const std::lock_guard lock(mutex_);
+  STELE_CHECK_IMPLIES(absence_.in_doubt_since, absence_.away_revision >= 0);
+  STELE_CHECK(absence_.served_at <= member_.Now());
 }
 
 }  // namespace stele::server

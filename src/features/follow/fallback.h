@@ -8,6 +8,7 @@
 #include <mutex>
 #include <vector>
 
+#include "src/base/invariants.h"
 #include "src/features/follow/fallback_steps.h"
 #include "src/features/follow/follow_member.h"
 
@@ -53,6 +54,10 @@ class Fallback {
   mutable std::mutex mutex_;  // guards what follows
   Absence absence_;
   std::vector<std::uint64_t> unanswered_;  // other members' questions
+
+  // A doubt began with an absence, which has a revision. No read lies in the future.
+  void CheckInvariants() const;
+  const CheckedEachStep checked_{[this] { CheckInvariants(); }};
 };
 
 }  // namespace stele::server

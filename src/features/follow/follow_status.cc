@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/features/follow/source.h"
+#include "src/raft/check.h"
 
 namespace stele::server {
 namespace {
@@ -182,6 +183,13 @@ void FollowStatus::Report(bool keeps_equal, stelepb::FollowReport* report) const
   report->set_source_revision(is_promoted ? arrived_ : std::max(written_, arrived_));
   if (is_promoted) return;
   report->mutable_source_clients()->Assign(source_clients_.begin(), source_clients_.end());
+}
+
+void FollowStatus::CheckInvariants() const {
+  const std::lock_guard lock(mutex_);
+  STELE_CHECK_IMPLIES(!under_way_.empty(),
+                      under_way_.front().first > arrived_ && under_way_.back().first <= written_);
+  STELE_CHECK(under_way_.size() <= kUnderWayMax && reads_.size() <= kUnderWayMax);
 }
 
 }  // namespace stele::server

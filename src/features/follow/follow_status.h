@@ -16,6 +16,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "proto/follow.pb.h"
+#include "src/base/invariants.h"
 #include "src/raft/types.h"
 #include "src/server/runtime/clock.h"
 
@@ -115,6 +116,10 @@ class FollowStatus {
   int percent_ = 0;
   std::vector<std::string> source_clients_;
   std::map<std::string, Failure> failures_;  // by task
+
+  // The revisions under way are written and have not arrived. They and the reads are bounded.
+  void CheckInvariants() const;
+  const CheckedEachStep checked_{[this] { CheckInvariants(); }};
 };
 
 }  // namespace stele::server

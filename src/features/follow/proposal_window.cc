@@ -81,4 +81,15 @@ absl::Status Stager::Flush() {
   return window_.Add(std::move(command));
 }
 
+void ProposalWindow::CheckInvariants() const {
+  const std::lock_guard lock(shared_->mutex);
+  STELE_CHECK(shared_->commands <= commands_max_);
+  STELE_CHECK_IMPLIES(shared_->commands == 0, shared_->bytes == 0);
+}
+
+void Stager::CheckInvariants() const {
+  STELE_CHECK(rest_bytes_ < kPieceBytes);
+  STELE_CHECK(rest_.subs().empty() || rest_.subs_size() == rest_.events_size());
+}
+
 }  // namespace stele::server

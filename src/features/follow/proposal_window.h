@@ -6,6 +6,7 @@
 #include <memory>
 #include <mutex>
 
+#include "src/base/invariants.h"
 #include "src/features/follow/follow_member.h"
 
 namespace stele::server {
@@ -23,7 +24,7 @@ class ProposalWindow {
 
  private:
   struct Shared {
-    std::mutex mutex;
+    std::mutex mutex;  // guards what follows
     std::size_t commands = 0;
     std::size_t bytes = 0;
     absl::Status status;
@@ -34,6 +35,10 @@ class ProposalWindow {
   const std::size_t commands_max_;
   const std::shared_ptr<Shared> shared_ = std::make_shared<Shared>();
   const std::shared_ptr<Wakeup> wakeup_;
+
+  // The commands under way are within their bound, and only they have bytes.
+  void CheckInvariants() const;
+  const CheckedEachStep checked_{[this] { CheckInvariants(); }};
 };
 
 // Cuts changes into the pieces of one stage.
@@ -61,6 +66,10 @@ class Stager {
   std::uint32_t pieces_ = 0;
   stelepb::CopiedChanges rest_;
   std::size_t rest_bytes_ = 0;
+
+  // What is not staged is less than a piece, and its changes all have a `sub` or none has.
+  void CheckInvariants() const;
+  const CheckedEachStep checked_{[this] { CheckInvariants(); }};
 };
 
 }  // namespace stele::server

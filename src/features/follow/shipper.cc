@@ -187,4 +187,8 @@ absl::Status Shipper::Send(const std::vector<RevisionTxn>& revisions) {
   return status;
 }
 
+void Shipper::CheckInvariants() const {
+  STELE_CHECK_IMPLIES(shipped_ > 0, shipped_ <= member_.View()->current_revision());
+}
+
 }  // namespace stele::server

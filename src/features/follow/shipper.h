@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "src/base/invariants.h"
 #include "src/features/follow/fallback.h"
 #include "src/features/follow/follow_member.h"
 #include "src/features/follow/revision_txn.h"
@@ -43,6 +44,10 @@ class Shipper {
   absl::Duration quiet_until_;
   std::int64_t shipped_ = 0;
   LeaseTtls source_leases_;
+
+  // No revision counts as shipped that this member has not applied.
+  void CheckInvariants() const;
+  const CheckedEachStep checked_{[this] { CheckInvariants(); }};
 };
 
 }  // namespace stele::server

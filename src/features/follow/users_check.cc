@@ -7,6 +7,7 @@
 
 #include "src/base/status_macros.h"
 #include "src/features/follow/source_metrics.h"
+#include "src/raft/check.h"
 #include "src/server/rpc/errors.h"
 #include "src/server/runtime/awaited.h"
 #include "src/storage/tables/follow_rules.h"
@@ -239,6 +240,12 @@ absl::Status UsersCheck::TakeChanges(const storage::ReadView& before, const User
   // Open watches are checked again when the revision changes.
   users.set_revision(version.revision);
   return TakeUsersWithoutHashes(member_, before, users);
+}
+
+void UsersCheck::CheckInvariants() const {
+  const std::lock_guard lock(mutex_);
+  STELE_CHECK_IMPLIES(!waiting_.empty(), task_ != nullptr);
+  STELE_CHECK_IMPLIES(is_stopped_, task_ == nullptr);
 }
 
 }  // namespace stele::server

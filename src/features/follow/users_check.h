@@ -11,6 +11,7 @@
 #include <mutex>
 #include <vector>
 
+#include "src/base/invariants.h"
 #include "src/features/follow/follow_member.h"
 #include "src/features/follow/source_users.h"
 #include "src/server/runtime/repeating_task.h"
@@ -54,10 +55,14 @@ class UsersCheck {
   bool knows_auth_status_ = false;
   absl::Duration release_read_at_ = -absl::InfiniteDuration();
 
-  std::mutex mutex_;  // guards what follows
+  mutable std::mutex mutex_;  // guards what follows
   bool is_stopped_ = false;
   std::vector<Done> waiting_;
   std::unique_ptr<RepeatingTask> task_;  // from the first call on
+
+  // Callers wait only while there is a thread to answer them, and Stop leaves neither.
+  void CheckInvariants() const;
+  const CheckedEachStep checked_{[this] { CheckInvariants(); }};
 };
 
 }  // namespace stele::server

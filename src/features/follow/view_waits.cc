@@ -46,4 +46,10 @@ void ViewWaits::Stop() {
   for (Wait& wait : waits) wait.done(StoppedError());
 }
 
+void ViewWaits::CheckInvariants() const {
+  const std::lock_guard lock(mutex_);
+  STELE_CHECK_IMPLIES(is_stopped_, waits_.empty());
+  for (const Wait& wait : waits_) STELE_CHECK(wait.done);
+}
+
 }  // namespace stele::server

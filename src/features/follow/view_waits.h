@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "src/base/invariants.h"
 #include "src/server/rpc/ports.h"
 #include "src/server/runtime/clock.h"
 
@@ -36,9 +37,13 @@ class ViewWaits {
 
   const Clock& clock_;
   Reader& reader_;
-  std::mutex mutex_;  // guards what follows
+  mutable std::mutex mutex_;  // guards what follows
   std::vector<Wait> waits_;
   bool is_stopped_ = false;
+
+  // Each wait still has its callback, and none is left after Stop.
+  void CheckInvariants() const;
+  const CheckedEachStep checked_{[this] { CheckInvariants(); }};
 };
 
 }  // namespace stele::server

@@ -1,5 +1,6 @@
 #include "src/server/lease/checkpoint_writer.h"
 
+#include "src/raft/check.h"
 #include "src/server/replication/entry_effects.h"
 #include "src/server/rpc/setting_port.h"
 
@@ -53,6 +54,11 @@ void CheckpointWriter::OnWritten(const absl::StatusOr<std::uint64_t>& version) {
   // A cluster that cannot store the setting at all must still renew its leases.
   if (!absl::IsFailedPrecondition(version.status())) listed_.merge(proposed_);
   proposed_.clear();
+}
+
+void CheckpointWriter::CheckInvariants() const {
+  STELE_CHECK_IMPLIES(!proposed_.empty(), is_busy_);
+  STELE_CHECK_IMPLIES(!listed_.empty() || !proposed_.empty(), has_read_);
 }
 
 }  // namespace stele::server

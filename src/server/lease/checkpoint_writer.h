@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "src/base/invariants.h"
 #include "src/server/lease/lease_checkpoint.h"
 #include "src/server/rpc/ports.h"
 #include "src/server/runtime/clock.h"
@@ -55,6 +56,11 @@ class CheckpointWriter : public std::enable_shared_from_this<CheckpointWriter> {
   bool has_read_ = false;
   std::set<std::int64_t> listed_;  // by the last successful write, or one of unknown outcome since
   std::set<std::int64_t> proposed_;  // by the write in flight
+
+  // Leases are proposed only while a write is in flight, and none is listed before the former
+  // checkpoint was read.
+  void CheckInvariants() const;
+  const CheckedEachStep checked_{[this] { CheckInvariants(); }};
 };
 
 }  // namespace stele::server

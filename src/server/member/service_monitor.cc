@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "spdlog/spdlog.h"
+#include "src/raft/check.h"
 #include "src/server/recovery/node_parts.h"
 #include "src/storage/mvcc/errors.h"
 
@@ -164,6 +165,11 @@ void ServiceMonitor::CarryOut(const ServiceState& before, const ServiceState& st
     replica_.raft_loop().Post(RefuseParkedInput{});
   }
   LogServiceChange(before, state);
+}
+
+void ServiceMonitor::CheckInvariants() const {
+  STELE_CHECK(log_current_at_ <= confirmed_at_ && store_current_at_ <= confirmed_at_);
+  STELE_CHECK(responses_.size() <= kResponsesMax);
 }
 
 }  // namespace stele::server

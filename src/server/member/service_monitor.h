@@ -7,6 +7,7 @@
 #include <deque>
 
 #include "absl/time/time.h"
+#include "src/base/invariants.h"
 #include "src/server/api/leader_bound_streams.h"
 #include "src/server/member/common.h"
 #include "src/server/member/replica.h"
@@ -68,6 +69,11 @@ class ServiceMonitor {
   absl::Duration confirmed_at_;
   absl::Duration log_current_at_;
   absl::Duration store_current_at_;
+
+  // The log and the store are current only as of a probe that got a response, and the responses
+  // that wait are bounded.
+  void CheckInvariants() const;
+  const CheckedEachStep checked_{[this] { CheckInvariants(); }};
 };
 
 }  // namespace stele::server

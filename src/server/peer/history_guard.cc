@@ -6,6 +6,7 @@
 #include "absl/strings/escaping.h"
 #include "proto/peer.pb.h"
 #include "spdlog/spdlog.h"
+#include "src/raft/check.h"
 #include "src/server/runtime/mutation.h"
 #include "src/storage/state_machine/history.h"
 
@@ -114,6 +115,12 @@ std::string HistoryGuard::Describe() const {
 OwnSide HistoryGuard::SideOf(const stelepb::History& own) const {
   const std::uint64_t last = std::max(deps_.last_index().value, own.index());
   return {own.revision(), last - own.index(), deps_.restored};
+}
+
+void HistoryGuard::CheckInvariants() const {
+  const std::lock_guard lock(mutex_);
+  STELE_CHECK(count_ == entries_.size() && entries_.size() <= kConflictsMax);
+  for (const auto& [peer, entry] : entries_) STELE_CHECK(entry.conflict.peer == peer);
 }
 
 }  // namespace stele::server

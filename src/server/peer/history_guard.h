@@ -14,6 +14,7 @@
 
 #include "absl/status/status.h"
 #include "proto/history.pb.h"
+#include "src/base/invariants.h"
 #include "src/server/peer/history_conflict.h"
 #include "src/server/runtime/clock.h"
 
@@ -73,6 +74,10 @@ class HistoryGuard {
   mutable std::mutex mutex_;
   std::map<raft::NodeId, Entry> entries_;  // guarded by mutex_
   std::atomic<std::size_t> count_ = 0;
+
+  // `count_` is the number of conflicts, which is bounded. Each is kept under its peer.
+  void CheckInvariants() const;
+  const CheckedEachStep checked_{[this] { CheckInvariants(); }};
 };
 
 }  // namespace stele::server

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <numeric>
 
+#include "src/raft/check.h"
+
 namespace stele::server {
 namespace {
 
@@ -112,6 +114,17 @@ LinkProbes::Round LinkProbes::NextRound(const std::vector<raft::NodeId>& peers,
     }
   }
   return round;
+}
+
+void LinkProbes::CheckInvariants() const {
+  const std::lock_guard lock(mutex_);
+  STELE_CHECK(!peers_.contains(self_));
+  for (const auto& [id, peer] : peers_) {
+    const Series& trips = peer.round_trips;
+    STELE_CHECK_IMPLIES(!trips.empty(), trips.back().first - trips.front().first <= kMeanOver);
+    STELE_CHECK_IMPLIES(peer.peaks.size() > 1,
+                        peer.peaks.front().second > peer.peaks.back().second);
+  }
 }
 
 }  // namespace stele::server

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "proto/peer.pb.h"
+#include "src/base/invariants.h"
 #include "src/server/replication/link_choice.h"
 #include "src/server/rpc/fitness.h"
 
@@ -52,8 +53,13 @@ class LinkProbes {
 
   const raft::NodeId self_;
   const absl::Duration cut_after_;
-  std::mutex mutex_;
+  mutable std::mutex mutex_;
   std::map<raft::NodeId, Peer> peers_;  // guarded by mutex_
+
+  // The member is not its own peer. A peer's round trips span no more than their window, and its
+  // first peak is the highest.
+  void CheckInvariants() const;
+  const CheckedEachStep checked_{[this] { CheckInvariants(); }};
 };
 
 }  // namespace stele::server

@@ -231,4 +231,11 @@ absl::Status BootState::Write() {
   }
 }
 
+void BootState::CheckInvariants() const {
+  const std::lock_guard lock(boot_mutex_);
+  STELE_CHECK(boot_.unadmitted_starts() <= boot_.epoch());
+  STELE_CHECK_IMPLIES(quarantined_, lifecycle_.starts_over());
+  STELE_CHECK_IMPLIES(has_vote_floor_, boot_.has_vote_floor());
+}
+
 }  // namespace stele::server

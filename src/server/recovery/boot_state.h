@@ -15,6 +15,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "proto/boot.pb.h"
+#include "src/base/invariants.h"
 #include "src/server/peer/vote_floor.h"
 #include "src/server/recovery/join_plan.h"
 #include "src/server/recovery/lifecycle.h"
@@ -109,6 +110,11 @@ class BootState {
   std::atomic<bool> has_vote_floor_ = false;
   DataOrigin origin_;
   raft::NodeId self_;  // of this start
+
+  // No more starts are unadmitted than were counted. A member in quarantine is about to start over,
+  // and a vote floor that is announced is in the record.
+  void CheckInvariants() const;
+  const CheckedEachStep checked_{[this] { CheckInvariants(); }};
 };
 
 }  // namespace stele::server

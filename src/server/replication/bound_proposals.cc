@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "src/raft/check.h"
 #include "src/storage/state_machine/command_head.h"
 
 namespace stele::server {
@@ -44,6 +45,10 @@ std::vector<raft::Payload> BoundProposals::OnCommitted(std::span<const raft::Ent
 
 void BoundProposals::KeepOnly(absl::FunctionRef<bool(std::uint64_t)> is_awaited) {
   absl::erase_if(proposals_, [&](const auto& each) { return !is_awaited(each.first); });
+}
+
+void BoundProposals::CheckInvariants() const {
+  for (const auto& [id, proposal] : proposals_) STELE_CHECK(proposal.term != raft::Term{0});
 }
 
 }  // namespace stele::server

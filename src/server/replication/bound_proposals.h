@@ -10,6 +10,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/functional/function_ref.h"
+#include "src/base/invariants.h"
 #include "src/raft/mutation.h"
 #include "src/raft/types.h"
 
@@ -42,6 +43,10 @@ class BoundProposals {
   const raft::Mutation mutation_;
   raft::EntryId last_;
   absl::flat_hash_map<std::uint64_t, Proposal> proposals_;
+
+  // Each proposal is bound to a term.
+  void CheckInvariants() const;
+  const CheckedEachStep checked_{[this] { CheckInvariants(); }};
 };
 
 }  // namespace stele::server

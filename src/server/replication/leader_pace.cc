@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "src/raft/check.h"
+
 namespace stele::server {
 namespace {
 
@@ -127,6 +129,15 @@ LeaderPace::Verdict LeaderPace::Observe(absl::Duration now, const raft::Status& 
   verdict.successor = ChooseLeader(TransferReason::kSlowDisk, status, fitness, fast);
   if (verdict.successor != raft::kNoNode) next_attempt_at_ = now + kRetryAfter * timeout_;
   return verdict;
+}
+
+void LeaderPace::CheckInvariants() const {
+  if (samples_.size() > 1) {
+    const Sample& before = samples_[samples_.size() - 2];
+    STELE_CHECK(before.time <= samples_.back().time &&
+                before.last_index < samples_.back().last_index);
+  }
+  for (const raft::NodeId id : behind_) STELE_CHECK(matched_.contains(id));
 }
 
 }  // namespace stele::server

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "src/base/invariants.h"
 #include "src/raft/raw_node.h"
 #include "src/server/replication/leader_choice.h"
 #include "src/server/replication/link_choice.h"
@@ -59,6 +60,10 @@ class LeaderPace {
   raft::Index applied_;
   absl::Duration applied_at_;
   absl::Duration next_attempt_at_ = -absl::InfiniteDuration();
+
+  // The samples ascend in time and index. Only a member with a known match can be behind.
+  void CheckInvariants() const;
+  const CheckedEachStep checked_{[this] { CheckInvariants(); }};
 };
 
 }  // namespace stele::server

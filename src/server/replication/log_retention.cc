@@ -90,4 +90,13 @@ bool LogRetention::IsOver(raft::NodeId peer, const Hold& hold, raft::Role role,
   return true;
 }
 
+void LogRetention::CheckInvariants() const {
+  for (const auto& [peer, hold] : holds_) {
+    STELE_CHECK(hold.installed == (hold.until != absl::InfiniteDuration()));
+  }
+  for (const auto& [peer, bytes] : hold_bytes_) {
+    STELE_CHECK(bytes <= std::max(options_.snapshot_hold_bytes, options_.snapshot_hold_bytes_last));
+  }
+}
+
 }  // namespace stele::server

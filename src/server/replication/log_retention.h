@@ -6,6 +6,7 @@
 #include <map>
 
 #include "absl/time/time.h"
+#include "src/base/invariants.h"
 #include "src/raft/raw_node.h"
 #include "src/server/runtime/clock.h"
 #include "src/storage/wal/log_store.h"
@@ -67,6 +68,11 @@ class LogRetention {
   std::map<raft::NodeId, Hold> holds_;
   std::map<raft::NodeId, std::uint64_t> hold_bytes_;  // of those that need more than one snapshot
   ArchiveHold archive_hold_;
+
+  // A hold has an end exactly if its snapshot is installed. No member's allowance exceeds the last
+  // bound.
+  void CheckInvariants() const;
+  const CheckedEachStep checked_{[this] { CheckInvariants(); }};
 };
 
 }  // namespace stele::server

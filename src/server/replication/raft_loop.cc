@@ -539,4 +539,11 @@ storage::LogEnd RaftLoop::CloseLog() {
   return log_->end();
 }
 
+void RaftLoop::CheckInvariants() const {
+  STELE_CHECK_IMPLIES(syncing_, wal_.is_busy());
+  STELE_CHECK(facts_.commit_index <= facts_.last_index);
+  STELE_CHECK(wal_job_began_ <= ticked_ && transfer_began_ <= ticked_);
+  STELE_CHECK(quiet_ticks_ >= 0);
+}
+
 }  // namespace stele::server

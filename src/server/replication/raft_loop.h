@@ -18,6 +18,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/base/invariants.h"
 #include "src/raft/raft_log.h"
 #include "src/raft/raw_node.h"
 #include "src/server/metrics/room_meters.h"
@@ -314,6 +315,11 @@ class RaftLoop final : public Pump {
   absl::Duration wal_job_began_;                               // by ticked_
   absl::Duration transfer_began_ = -absl::InfiniteDuration();  // by ticked_
   std::optional<LeaderPace> pace_;                             // while leading
+
+  // Entries are being synced only during a job of the WAL. The published commit index is within the
+  // published log, and nothing began after the last tick.
+  void CheckInvariants() const;
+  const CheckedEachStep checked_{[this] { CheckInvariants(); }};
 };
 
 }  // namespace stele::server

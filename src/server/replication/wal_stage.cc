@@ -125,4 +125,12 @@ absl::Status WalStage::Sync() {
   return status;
 }
 
+void WalStage::CheckInvariants() const {
+  STELE_CHECK_IMPLIES(is_started_ || job_.reserves || job_.seals, is_busy_);
+  STELE_CHECK_IMPLIES(job_.entries > 0, job_.syncs);
+  STELE_CHECK(!(job_.seals && job_.syncs));
+  STELE_CHECK_IMPLIES(is_full_, asked_for_ == Need::kDiskSpace);
+  STELE_CHECK_IMPLIES(!is_busy_, space_.is_full == is_full_);
+}
+
 }  // namespace stele::server

@@ -10,6 +10,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "src/base/invariants.h"
 #include "src/server/metrics/room_meters.h"
 #include "src/server/runtime/clock.h"
 #include "src/server/runtime/mailbox.h"
@@ -106,6 +107,12 @@ class WalStage final : public Pump {
   absl::Duration reserve_at_ = -absl::InfiniteDuration();
   absl::Duration seal_at_ = absl::InfiniteDuration();
   storage::LogEnd counted_to_;
+
+  // A job is planned before it starts, syncs if it has entries, and seals only if it does not sync.
+  // The WAL is full only after it has asked for disk space, and the Raft loop knows that between
+  // jobs.
+  void CheckInvariants() const;
+  const CheckedEachStep checked_{[this] { CheckInvariants(); }};
 };
 
 }  // namespace stele::server

@@ -59,7 +59,7 @@ struct EmptyMemberFacts {
 enum class DataFit : std::uint8_t {
   kOwn,
   kOfOtherMember,
-  kLeftFromFirstStart,  // see enrolment/first_start.h
+  kLeftFromFirstStart,  // see first_start.h
 };
 
 // A member that has data.

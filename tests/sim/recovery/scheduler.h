@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "src/base/invariants.h"
 #include "tests/sim/event_queue.h"
 #include "tests/sim/recovery/process_log.h"
 
@@ -55,8 +56,10 @@ class Scheduler : public std::enable_shared_from_this<Scheduler> {
     auto task = tasks_.extract(number);
     if (task.empty()) return;
     const LogScope scope(&log_);
+    const Invariants::Scope checked(&invariants_);
     try {
       task.mapped()();
+      if (is_alive_) invariants_.CheckAll();
     } catch (const ProcessEnd&) {
       is_alive_ = false;
     }
@@ -64,6 +67,7 @@ class Scheduler : public std::enable_shared_from_this<Scheduler> {
 
   EventQueue* const queue_;
   const LogReader log_;
+  Invariants invariants_;
   std::map<std::uint64_t, Task> tasks_;
   std::uint64_t last_number_ = 0;
   bool is_alive_ = true;

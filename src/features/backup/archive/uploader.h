@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "src/base/invariants.h"
 #include "src/features/backup/archive/archive.h"
 #include "src/features/backup/archive/archive_maintenance.h"
 #include "src/features/backup/archive/checkpoint_upload.h"
@@ -115,6 +116,10 @@ class Uploader {
   std::int64_t covered_ms_ = 0;
   std::int64_t failing_since_ms_ = 0;
   std::uint64_t bytes_since_checkpoint_ = 0;
+
+  // An archive is open only under the ID that the cluster has committed, and never after a refusal.
+  void CheckInvariants() const;
+  const CheckedEachStep checked_{[this] { CheckInvariants(); }};
 };
 
 }  // namespace stele::archive
