@@ -6,7 +6,7 @@
 #include "fmt/format.h"
 #include "spdlog/spdlog.h"
 #include "src/base/status_macros.h"
-#include "src/server/recovery/advice.h"
+#include "src/features/import/import_advice.h"
 #include "src/storage/member/import_switch.h"
 #include "src/storage/member/migrate.h"
 #include "src/storage/member/wal_dir.h"

@@ -7,7 +7,7 @@
 #include "src/server/flags/options.h"
 #include "src/storage/file_system.h"
 #include "src/storage/member/data_dir.h"
-#include "src/storage/member/etcd_dir.h"
+#include "src/storage/member/etcd_files.h"
 
 namespace stele::server {
 

@@ -6,7 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "absl/status/status.h"
 #include "src/server/flags/options.h"
 #include "src/storage/member/data_dir.h"
 
@@ -40,21 +39,13 @@ struct Advice {
   std::string NoQuorum() const;
 };
 
-// The same for a member in a data directory of etcd.
-struct ImportAdvice {
-  std::string etcd_data_dir;
-
-  // For an import of release 0.2.0, which left etcd's files in place.
-  std::string ChooseAfterEtcdHasRun() const;
-  // For when other members have imported an older state.
-  static std::string KeepEtcds();
-  // Sets etcd's data aside, and gets the data from the other members.
-  std::string Rejoin() const;
-  std::string ChooseAfterMismatch(std::uint64_t source_id) const;
-  // What to do about an error of the import.
-  static const char* Remedy(const absl::Status& status);
-  // Adds the directory and the remedy to an error of the import.
-  absl::Status Explain(const absl::Status& status) const;
-};
+// The parts of such sentences. The commands are in backticks.
+std::string ShellWord(const std::string& text);
+std::string MoveCommand(const std::string& path, const char* suffix);
+// Empty if `member_dir` can be renamed as a whole.
+std::vector<std::string> ContentsToMove(const std::string& member_dir);
+std::string MoveContentsCommand(const std::string& member_dir,
+                                const std::vector<std::string>& contents,
+                                const std::string& target);
 
 }  // namespace stele::server

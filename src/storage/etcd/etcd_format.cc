@@ -9,6 +9,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "fmt/format.h"
+#include "src/storage/mvcc/key_codec.h"
 
 namespace stele::storage {
 namespace {
@@ -57,6 +58,19 @@ absl::StatusOr<EtcdFormat> ReadEtcdFormat(const BoltFile& file) {
         release->first, release->second, kNewestKnownRelease.first, kNewestKnownRelease.second));
   }
   return *release >= kFirstWithoutV2Store ? EtcdFormat::kWithoutV2Store : EtcdFormat::kWithV2Store;
+}
+
+absl::StatusOr<std::uint64_t> ConsistentIndex(const BoltFile& file) {
+  std::uint64_t index = 0;
+  absl::Status status = file.ForEach("meta", [&](std::string_view key, std::string_view value) {
+    if (key != "consistent_index") return absl::OkStatus();
+    if (value.size() != sizeof(index))
+      return absl::DataLossError("the etcd data is corrupt: the consistent index");
+    index = LoadBigEndian64(value.data());
+    return absl::OkStatus();
+  });
+  if (!status.ok()) return status;
+  return index;
 }
 
 }  // namespace stele::storage

@@ -1,4 +1,4 @@
-// What a database of etcd says about the release whose formats its member uses.
+// What a database of etcd says about the release whose formats its member uses, and its position.
 #pragma once
 
 #include <cstdint>
@@ -20,5 +20,8 @@ enum class EtcdFormat : std::uint8_t {
 // kOutOfRange: the storage version is newer than those that Stele knows. kDataLoss: the file is
 // corrupt.
 absl::StatusOr<EtcdFormat> ReadEtcdFormat(const BoltFile& file);
+
+// The index of the last Raft entry that the database is known to hold; 0 if it records none.
+absl::StatusOr<std::uint64_t> ConsistentIndex(const BoltFile& file);
 
 }  // namespace stele::storage

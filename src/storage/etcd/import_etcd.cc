@@ -205,16 +205,4 @@ absl::StatusOr<std::int64_t> ImportEtcd(const BoltFile& file, Engine* engine,
   return Import(file, engine, moved, stop).Run();
 }
 
-absl::StatusOr<std::uint64_t> ConsistentIndex(const BoltFile& file) {
-  std::uint64_t index = 0;
-  absl::Status status = file.ForEach("meta", [&](std::string_view key, std::string_view value) {
-    if (key != "consistent_index") return absl::OkStatus();
-    if (value.size() != sizeof(index)) return Undecodable("the consistent index");
-    index = LoadBigEndian64(value.data());
-    return absl::OkStatus();
-  });
-  if (!status.ok()) return status;
-  return index;
-}
-
 }  // namespace stele::storage

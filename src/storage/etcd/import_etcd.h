@@ -22,7 +22,4 @@ absl::StatusOr<std::int64_t> ImportEtcd(const BoltFile& file, Engine* engine,
                                         absl::FunctionRef<void(std::uint64_t)> moved,
                                         const std::atomic<bool>* stop = nullptr);
 
-// The index of the last Raft entry that the database is known to hold; 0 if it records none.
-absl::StatusOr<std::uint64_t> ConsistentIndex(const BoltFile& file);
-
 }  // namespace stele::storage

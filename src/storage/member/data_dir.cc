@@ -18,7 +18,7 @@
 #include "fmt/format.h"
 #include "src/base/descriptor.h"
 #include "src/storage/member/etcd_barrier.h"
-#include "src/storage/member/etcd_dir.h"
+#include "src/storage/member/etcd_files.h"
 #include "src/storage/member/import_switch.h"
 #include "src/storage/member/member_switch.h"
 #include "src/storage/member/set_aside.h"

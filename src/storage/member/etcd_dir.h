@@ -1,13 +1,7 @@
-// The data directory of a stopped etcd member. Nothing here changes its files.
-//
-//   <dir>/member/snap/db               the database; since etcd 3.6 the source of the members
-//   <dir>/member/snap/INDEX.snap.db    a database from the leader that is not installed yet
-//   <dir>/member/snap/TERM-INDEX.snap  the v2 store, with the members, at that entry; not in 3.8
-//   <dir>/member/wal/                  the WAL, unless --wal-dir names another place
+// Reads the log, the database and the members of a stopped etcd member, for the import.
 #pragma once
 
 #include <cstdint>
-#include <memory>
 #include <string>
 #include <vector>
 
@@ -16,17 +10,9 @@
 #include "src/storage/etcd/bolt_file.h"
 #include "src/storage/etcd/etcd_wal.h"
 #include "src/storage/file_system.h"
+#include "src/storage/member/etcd_files.h"
 
 namespace stele::server {
-
-struct EtcdPaths {
-  // `wal_flag` may be empty.
-  static EtcdPaths Of(const std::string& data_dir, const std::string& wal_flag);
-
-  std::string snap;
-  std::string database;
-  std::string wal;
-};
 
 struct EtcdDir {
   storage::EtcdWal wal;
@@ -46,20 +32,5 @@ struct EtcdDir {
 // With `is_running`, snapshots that etcd takes meanwhile are ignored.
 absl::StatusOr<EtcdDir> ReadEtcdDir(storage::FileSystem* fs, const EtcdPaths& paths,
                                     bool is_running = false);
-
-bool HasEtcdWal(storage::FileSystem* fs, const std::string& dir);
-
-// Whether `path` is a database to which etcd has never applied an entry or restored a key.
-bool IsUnusedEtcdDatabase(storage::FileSystem* fs, const std::string& path);
-
-// Whether the files are not as they were at `then`. Reads only a few pages. A WAL that was removed
-// does not count as a change.
-bool HasEtcdRunSince(storage::FileSystem* fs, const EtcdPaths& paths,
-                     const stelepb::EtcdFingerprint& then);
-
-// Takes shared locks on the files that etcd locks, on the real file system, so that etcd cannot run
-// on them. kAborted: it does. The error says what to do.
-absl::StatusOr<std::unique_ptr<storage::FileLock>> LockEtcdDir(storage::FileSystem* fs,
-                                                               const EtcdPaths& paths);
 
 }  // namespace stele::server

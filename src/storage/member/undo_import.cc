@@ -13,7 +13,7 @@
 #include "src/storage/member/boot_record.h"
 #include "src/storage/member/data_dir.h"
 #include "src/storage/member/etcd_barrier.h"
-#include "src/storage/member/etcd_dir.h"
+#include "src/storage/member/etcd_files.h"
 #include "src/storage/member/import_record.h"
 #include "src/storage/member/import_staging.h"
 #include "src/storage/member/import_switch.h"
