@@ -16,4 +16,4 @@ stele_share_headers(
   stele_peer stele_monitoring stele_flags stele_recovery stele_feature_pki stele_node steled stele_cluster_member
   stele_archive stele_feature_import stele_feature_backup stele_feature_quota stele_feature_pods
   stele_feature_spares
-  stele_command stele_cli stele_offline stele_records stele_history_plans stele_extensions stele)
+  stele_command stele_cli stele_help stele_offline stele_records stele_config_plans stele_extensions stele)

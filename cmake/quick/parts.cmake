@@ -29,7 +29,7 @@ stele_joint_unit(features features feature_backup feature_follow:forwarder featu
   feature_quota_cold feature_spares)
 stele_joint_unit(command command checks discovery join_calls records system)
 stele_joint_unit(commands status backup_commands cluster_commands console delivery follow_commands
-  history_commands history_plans offline quota_commands service_commands supervisor values)
+  config_commands config_plans offline quota_commands service_commands supervisor values)
 if(STELE_FLEET)
   stele_joint_unit(fleet_plans fleet_model fleet_scheduler fleet_store)
   stele_joint_unit(fleet_plans_hot fleet_model_hot fleet_scheduler_hot fleet_store_hot)

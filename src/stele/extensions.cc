@@ -6,12 +6,12 @@
 
 #include "src/stele/backup/commands.h"
 #include "src/stele/cluster/commands.h"
+#include "src/stele/config/commands.h"
 #include "src/stele/console/commands.h"
 #include "src/stele/delivery/commands.h"
 #include "src/stele/delivery/rollout_survey.h"
 #include "src/stele/delivery/stale_files.h"
 #include "src/stele/follow/commands.h"
-#include "src/stele/history/commands.h"
 #include "src/stele/kubeadm/command.h"
 #include "src/stele/quota/commands.h"
 #include "src/stele/service/commands.h"

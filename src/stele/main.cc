@@ -16,13 +16,13 @@
 #include "src/command/result.h"
 #include "src/command/runner.h"
 #include "src/command/terminal.h"
-#include "src/stele/completion/candidates.h"
 #include "src/stele/etcd/advice.h"
-#include "src/stele/etcd/all_commands.h"
-#include "src/stele/etcd/command_lookup.h"
-#include "src/stele/etcd/help.h"
-#include "src/stele/etcd/suggestion.h"
 #include "src/stele/extensions.h"
+#include "src/stele/help/all_commands.h"
+#include "src/stele/help/candidates.h"
+#include "src/stele/help/command_lookup.h"
+#include "src/stele/help/help.h"
+#include "src/stele/help/suggestion.h"
 
 namespace stele::cli {
 namespace {

@@ -7,7 +7,7 @@ if(NOT STELE_WITHOUT_GRPC)
   list(APPEND libraries stele_cli)
   # These link none of the server's code.
   set(parser_targets join key_file template time_text value_view)
-  set(parser_libraries stele_history_commands stele_delivery stele_pki)
+  set(parser_libraries stele_config_commands stele_delivery stele_pki)
   if(STELE_FLEET)
     list(APPEND parser_targets compose dns env_file fleet_record)
     list(APPEND parser_libraries stele_fleet_compose stele_fleet_dns stele_fleet_update)

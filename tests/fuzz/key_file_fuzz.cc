@@ -3,8 +3,8 @@
 
 #include "src/base/text/printable.h"
 #include "src/raft/check.h"
-#include "src/stele/history/key_file.h"
-#include "src/stele/history/key_source.h"
+#include "src/stele/config/key_file.h"
+#include "src/stele/config/key_source.h"
 #include "tests/fuzz/fuzz_target.h"
 
 namespace stele::history {

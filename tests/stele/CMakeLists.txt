@@ -1,6 +1,6 @@
 # The commands of `stele`. Those of the fleet need its agents, and are tested in tests/fleet.
 add_subdirectory(values)
-add_subdirectory(history)
+add_subdirectory(config)
 add_subdirectory(status)
 add_subdirectory(supervisor)
 add_subdirectory(etcd)

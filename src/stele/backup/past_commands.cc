@@ -10,8 +10,8 @@
 #include "src/features/backup/archive/source_time.h"
 #include "src/stele/backup/commands.h"
 #include "src/stele/backup/scratch_store.h"
-#include "src/stele/history/command_parts.h"
-#include "src/stele/history/commands.h"
+#include "src/stele/config/command_parts.h"
+#include "src/stele/config/commands.h"
 #include "src/storage/state_machine/refound.h"
 
 namespace stele::backup {

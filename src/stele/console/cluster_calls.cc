@@ -11,8 +11,8 @@
 
 #include "absl/time/clock.h"
 #include "src/base/status_macros.h"
+#include "src/stele/config/visible_keys.h"
 #include "src/stele/delivery/rollout_survey.h"
-#include "src/stele/history/visible_keys.h"
 #include "src/stele/status/activity.h"
 #include "src/stele/status/list_json.h"
 #include "src/stele/status/quota_use.h"

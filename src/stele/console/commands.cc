@@ -5,10 +5,10 @@
 #include "absl/strings/str_cat.h"
 #include "src/base/status_macros.h"
 #include "src/command/result.h"
+#include "src/stele/config/command_parts.h"
 #include "src/stele/console/api.h"
 #include "src/stele/console/guard.h"
 #include "src/stele/console/web_server.h"
-#include "src/stele/history/command_parts.h"
 
 namespace stele::console {
 namespace {

@@ -9,7 +9,7 @@
 #include "src/base/status_macros.h"
 #include "src/base/text/yaml_tree.h"
 #include "src/command/archive_reads.h"
-#include "src/stele/history/point.h"
+#include "src/stele/config/point.h"
 #include "src/stele/values/json_text.h"
 
 namespace stele::console {

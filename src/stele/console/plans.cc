@@ -15,11 +15,11 @@
 #include "src/base/text/printable.h"
 #include "src/command/grants.h"
 #include "src/command/own_connection.h"
+#include "src/stele/config/command_parts.h"
+#include "src/stele/config/last_changes.h"
+#include "src/stele/config/point.h"
+#include "src/stele/config/undo_plan.h"
 #include "src/stele/console/key_calls.h"
-#include "src/stele/history/command_parts.h"
-#include "src/stele/history/last_changes.h"
-#include "src/stele/history/point.h"
-#include "src/stele/history/undo_plan.h"
 #include "src/stele/values/json_text.h"
 
 namespace stele::console {

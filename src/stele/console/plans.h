@@ -8,8 +8,8 @@
 #include <string>
 
 #include "absl/time/clock.h"
+#include "src/stele/config/change_plan.h"
 #include "src/stele/console/wire.h"
-#include "src/stele/history/change_plan.h"
 
 namespace stele::console {
 

@@ -10,8 +10,8 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "src/stele/history/diff_text.h"
-#include "src/stele/history/key_diff.h"
+#include "src/stele/config/diff_text.h"
+#include "src/stele/config/key_diff.h"
 
 namespace stele::console {
 

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "src/command/runner.h"
-#include "src/stele/history/commands.h"
+#include "src/stele/config/commands.h"
 
 namespace stele::delivery {
 

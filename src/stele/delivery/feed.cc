@@ -13,8 +13,8 @@
 #include "src/command/discovery/service.h"
 #include "src/command/grants.h"
 #include "src/command/typed_flags.h"
+#include "src/stele/config/command_parts.h"
 #include "src/stele/delivery/rollout_store.h"
-#include "src/stele/history/command_parts.h"
 #include "src/stele/service/service_access.h"
 #include "src/stele/supervisor/credentials.h"
 

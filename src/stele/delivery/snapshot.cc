@@ -8,8 +8,8 @@
 #include "src/base/text/printable.h"
 #include "src/client/resumption.h"
 #include "src/command/grants.h"
+#include "src/stele/config/key_diff.h"
 #include "src/stele/delivery/layers.h"
-#include "src/stele/history/key_diff.h"
 #include "src/stele/status/queues.h"
 
 namespace stele::delivery {

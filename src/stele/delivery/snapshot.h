@@ -9,8 +9,8 @@
 #include "src/base/text/strings.h"
 #include "src/command/discovery/service_record.h"
 #include "src/command/records/store.h"
+#include "src/stele/config/own_records.h"
 #include "src/stele/delivery/layers.h"
-#include "src/stele/history/own_records.h"
 
 namespace stele::client {
 struct Caller;

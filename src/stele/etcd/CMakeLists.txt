@@ -1,11 +1,11 @@
-# The commands of etcdctl, the help and the completions.
+# The commands of etcdctl.
 stele_library(stele_cli
-  SOURCES advice.cc all_commands.cc commands_check.cc commands_downgrade.cc commands_endpoint.cc
+  SOURCES advice.cc commands_check.cc commands_downgrade.cc commands_endpoint.cc
           commands_kv.cc commands_lease.cc commands_lock.cc commands_maintenance.cc commands_member.cc
           commands_mirror.cc commands_role.cc commands_txn.cc commands_user.cc commands_watch.cc
-          command_lookup.cc completion.cc help.cc http_get.cc kv_requests.cc load_check.cc mirror.cc
-          printer_auth.cc suggestion.cc txn_text.cc watch_runner.cc
-  LIBS stele_curl stele_history_commands stele_offline stele_supervisor OpenSSL::SSL)
+          http_get.cc kv_requests.cc load_check.cc mirror.cc
+          printer_auth.cc txn_text.cc watch_runner.cc
+  LIBS stele_curl stele_config_commands stele_offline stele_supervisor OpenSSL::SSL)
 stele_unity_group(commands_check.cc commands_lease.cc commands_user.cc commands_watch.cc printer_auth.cc)
 stele_unity_group(commands_kv.cc commands_role.cc)
 stele_unity_group(commands_member.cc)

@@ -11,10 +11,10 @@
 #include "src/command/grants.h"
 #include "src/command/terminal.h"
 #include "src/command/typed_flags.h"
+#include "src/stele/config/command_parts.h"
+#include "src/stele/config/point.h"
 #include "src/stele/etcd/advice.h"
 #include "src/stele/etcd/kv_requests.h"
-#include "src/stele/history/command_parts.h"
-#include "src/stele/history/point.h"
 
 namespace stele::cli {
 namespace {

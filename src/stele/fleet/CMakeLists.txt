@@ -11,5 +11,5 @@ stele_library(stele_fleet_cli
   LIBS stele_command stele_discovery stele_fleet_store stele_fleet_compose stele_fleet_calls
        stele_fleet_reboot stele_fleet_health stele_fleet_update stele_supervisor
        stele_fleet_gzip stele_fleet_pem stele_console stele_service_commands
-       stele_history_plans stele_values)
+       stele_config_plans stele_values)
 stele_optimize(0 stele_fleet_cli)

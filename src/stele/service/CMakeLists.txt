@@ -2,7 +2,7 @@
 stele_library(stele_service_states
   SOURCES drain_plan.cc instance_state.cc service_access.cc service_survey.cc service_text.cc
           timeline.cc
-  LIBS stele_discovery stele_history_plans)
+  LIBS stele_discovery stele_config_plans)
 stele_optimize(1 COLD stele_service_states)
 
 stele_library(stele_service_commands

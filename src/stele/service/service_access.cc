@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "src/command/discovery/service.h"
-#include "src/stele/history/visible_keys.h"
+#include "src/stele/config/visible_keys.h"
 
 namespace stele::service {
 

@@ -7,8 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "src/base/status_macros.h"
 #include "src/command/grants.h"
-#include "src/stele/history/key_diff.h"
-#include "src/stele/history/visible_keys.h"
+#include "src/stele/config/key_diff.h"
+#include "src/stele/config/visible_keys.h"
 
 namespace stele::status {
 namespace {

@@ -5,7 +5,7 @@
 #include "absl/time/clock.h"
 #include "src/base/status/verdict.h"
 #include "src/base/text/json_fields.h"
-#include "src/stele/history/command_parts.h"
+#include "src/stele/config/command_parts.h"
 #include "src/stele/status/commands.h"
 #include "src/stele/status/status_text.h"
 #include "src/stele/status/survey.h"

@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/command/go_text.h"
 #include "src/command/listing.h"
-#include "src/stele/history/point.h"
+#include "src/stele/config/point.h"
 #include "src/stele/status/backup_text.h"
 #include "src/stele/status/follow_text.h"
 

@@ -12,7 +12,7 @@
 #include "src/base/text/json_fields.h"
 #include "src/base/text/time_text.h"
 #include "src/command/listing.h"
-#include "src/stele/history/command_parts.h"
+#include "src/stele/config/command_parts.h"
 #include "src/stele/status/activity.h"
 #include "src/stele/status/commands.h"
 #include "src/stele/status/quota_use.h"

@@ -1,4 +1,4 @@
-stele_test(stele_cli_unit_test SOURCES cli_people_test.cc cli_txn_text_test.cc LIBS stele_cli)
+stele_test(stele_cli_unit_test SOURCES cli_people_test.cc cli_txn_text_test.cc LIBS stele_help)
 stele_unity_group(cli_txn_text_test.cc)
 
 # The command line, as a whole.

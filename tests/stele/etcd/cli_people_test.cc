@@ -5,7 +5,7 @@
 #include "src/command/printer.h"
 #include "src/command/progress.h"
 #include "src/stele/etcd/advice.h"
-#include "src/stele/etcd/completion.h"
+#include "src/stele/help/completion.h"
 
 namespace stele::cli {
 namespace {

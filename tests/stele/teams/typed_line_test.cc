@@ -1,4 +1,4 @@
-#include "src/stele/completion/typed_line.h"
+#include "src/stele/help/typed_line.h"
 
 #include <gtest/gtest.h>
 

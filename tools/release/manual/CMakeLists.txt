@@ -30,7 +30,7 @@ if(STELE_WITHOUT_GRPC)
 endif()
 
 add_executable(stele_page stele_page.cc)
-target_link_libraries(stele_page PRIVATE stele_manual_page stele_cli stele_extensions)
+target_link_libraries(stele_page PRIVATE stele_manual_page stele_help stele_extensions)
 stele_manual_file(stele.1 COMPONENT client DESTINATION man/man1 COMMAND stele_page)
 
 add_executable(help_page help_page.cc)

@@ -2,8 +2,8 @@
 #include <cstdio>
 #include <string>
 
-#include "src/stele/etcd/all_commands.h"
 #include "src/stele/extensions.h"
+#include "src/stele/help/all_commands.h"
 #include "tools/release/manual/page.h"
 
 namespace stele::manual {
