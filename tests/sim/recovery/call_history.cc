@@ -9,6 +9,8 @@
 #include "absl/strings/str_cat.h"
 #include "proto/election.pb.h"
 #include "proto/lock.pb.h"
+#include "src/raft/check.h"
+#include "src/server/member/feature.h"
 #include "tests/sim/journal.h"
 #include "tests/sim/recovery/call_clients.h"
 #include "tests/sim/recovery/client_methods.h"
@@ -18,18 +20,17 @@ namespace {
 
 // A member's client port, which tells Promises what the member applies, which puts are given up,
 // and when an Unlock or Resign arrives.
-class ObservedPort final : public server::MethodTable {
+class ObservedPort final : public server::MethodTable, public server::Feature {
  public:
   ObservedPort(Daemon* daemon, Promises* promises)
-      : methods_(&daemon->member(), &daemon->host()),
+      : promises_(*promises),
+        replica_(daemon->member().replica()),
+        methods_(&daemon->member(), &daemon->host()),
         put_(*methods_.table()->Find("/etcdserverpb.KV/Put")),
         unlock_(*methods_.table()->Find("/v3lockpb.Lock/Unlock")),
         resign_(*methods_.table()->Find("/v3electionpb.Election/Resign")) {
-    server::Replica* const replica = &daemon->member().replica();
-    daemon->member().Attach({.applied = [=](const storage::ApplyOutput& output) {
-      promises->OnApplied(output, *replica->View());
-    }});
-    put_.on_request = [promises, facts = &replica->facts(), serve = put_.on_request](
+    STELE_CHECK(daemon->member().Attach(this).ok());
+    put_.on_request = [promises, facts = &replica_.facts(), serve = put_.on_request](
                           const std::shared_ptr<server::Call>& call, std::string_view bytes) {
       etcdserverpb::PutRequest request;
       request.ParseFromString(std::string(bytes));
@@ -62,8 +63,13 @@ class ObservedPort final : public server::MethodTable {
     return path == put_.path ? &put_ : methods_.table()->Find(path);
   }
   bool HasService(std::string_view /*service*/) const override { return true; }
+  void OnApplied(const storage::ApplyOutput& output) override {
+    promises_.OnApplied(output, *replica_.View());
+  }
 
  private:
+  Promises& promises_;
+  server::Replica& replica_;
   ClientMethods methods_;
   server::Method put_;
   server::Method unlock_;

@@ -6,6 +6,7 @@
 #include <map>
 #include <string>
 
+#include "src/features/follow/forwarder.h"
 #include "tests/sim/recovery/mishaps.h"
 #include "tests/sim/recovery/sim_etcd.h"
 

@@ -7,6 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "src/features/follow/follow_method.h"
+#include "src/features/follow/switch_rules.h"
 #include "src/storage/tables/follow_rules.h"
 #include "tests/sim/journal.h"
 #include "tests/sim/recovery/follow_clients.h"
