@@ -1,13 +1,16 @@
 // The program `stele`: finds the command, parses its flags, runs it, reports how it ended.
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <iostream>
+#include <ranges>
 #include <string>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "src/base/status_macros.h"
 #include "src/command/exit_status.h"
 #include "src/command/own_connection.h"
@@ -16,6 +19,7 @@
 #include "src/command/result.h"
 #include "src/command/runner.h"
 #include "src/command/terminal.h"
+#include "src/command/typed_flags.h"
 #include "src/stele/etcd/advice.h"
 #include "src/stele/extensions.h"
 #include "src/stele/help/all_commands.h"
@@ -34,6 +38,9 @@ constexpr char kFlagsOfEtcdctl[] =
     "initial-memory-map-size lease limit load max-create-rev max-mod-rev max-txn-ops "
     "min-create-rev min-mod-rev name new-user-password order peer-urls prefix rev sort-by ttl "
     "wal-dir";
+
+// The flags of Stele's own for which an empty value has a meaning.
+constexpr char kFlagsThatMayBeEmpty[] = "id key-file member message note prefix reason";
 
 // A usage error in the form scripts and people know, with where to look.
 absl::Status UsageError(const std::string& message, const std::string& help_of,
@@ -84,6 +91,18 @@ struct CommandFlags {
   bool help = false;
   bool lists_all = false;
 };
+
+// An empty value usually is a script's unset variable, and would act as if the flag were left out.
+absl::Status RefuseEmptyValues(const Command& command, const CommandFlags& flags) {
+  const std::vector<std::string> exempt = absl::StrSplit(
+      absl::StrCat(kFlagsThatMayBeEmpty, " ", command.is_extension ? "" : kFlagsOfEtcdctl), ' ');
+  // The global flags follow the command's own.
+  for (const Flag& flag : flags.all.flags() | std::views::take(flags.own.flags().size())) {
+    if (std::ranges::contains(exempt, flag.name)) continue;
+    STELE_TRY(RefuseEmpty(flags.all, flag.name, {flag.given_text}));
+  }
+  return absl::OkStatus();
+}
 
 class Program {
  public:
@@ -137,6 +156,7 @@ class Program {
  private:
   absl::Status RunCommand(const Command& command, const FlagSet& global, CommandFlags& flags,
                           const Arguments& arguments) const {
+    STELE_TRY(RefuseEmptyValues(command, flags));
     STELE_TRY(GlobalFlags::ReadEnvironment(global, flags.all));
     STELE_TRY(flags.global.Check());
     if (!command.is_local) STELE_TRY(flags.global.PrepareForServers());
