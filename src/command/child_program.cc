@@ -25,6 +25,14 @@ std::string Reason(const std::string& program, int error) {
       absl::AsciiStrToLower(std::strerror(error)));  // NOLINT(concurrency-mt-unsafe)
 }
 
+// The word may be a variable or a whole command line, whose rest may be a secret.
+std::string ReasonWithoutSecrets(const std::string& word, int error) {
+  const size_t end = word.find_first_of("= \t\n");
+  if (end == std::string::npos) return Reason(word, error);
+  return Reason(word.substr(0, end + 1) + "...", error) +
+         "; write `env` before NAME=VALUE, and `sh -c` before a command in quotes";
+}
+
 }  // namespace
 
 absl::StatusOr<ChildProgram> ChildProgram::Start(std::vector<std::string> words,
@@ -35,7 +43,7 @@ absl::StatusOr<ChildProgram> ChildProgram::Start(std::vector<std::string> words,
                                         options.writes_to_errors ? STDERR_FILENO : STDOUT_FILENO};
   pid_t pid = 0;
   const int error = Spawn({words[0], words, descriptors, SpawnAs::kUsersProgram, variables}, &pid);
-  if (error != 0) return absl::NotFoundError(Reason(words[0], error));
+  if (error != 0) return absl::NotFoundError(ReasonWithoutSecrets(words[0], error));
   return ChildProgram(pid);
 }
 

@@ -311,11 +311,12 @@ class SupervisorTest(DeliveryCase):
 
     def test_a_flag_that_would_be_ignored_is_refused(self):
         for words, text in [(["elect", "-l", "e", "--check=true"], "--check is for a candidate"),
-                            (["lock", "l", "--check=", "true"], "a check must be"),
+                            (["lock", "l", "--check=", "true"], "--check is empty"),
                             ([*WRAPPERS["register"], "--ttl=1500ms"], "whole seconds"),
                             ([*WRAPPERS["register"], "--meta=a=1", "--meta=a=2"], "twice"),
                             ([*WRAPPERS["exec"], "--min-healthy=1s", "true"], "needs --rollout"),
-                            ([*WRAPPERS["exec"], "--rollout=", "true"], "name of a rollout"),
+                            ([*WRAPPERS["exec"], "--rollout=", "true"], "--rollout is empty"),
+                            ([*WRAPPERS["exec"], "--rollout=a/b", "true"], "name of a rollout"),
                             ([*WRAPPERS["exec"], "--once", "--signal=HUP", "true"], "no effect"),
                             (["render", "--reload=", "t:out"], "--reload is empty"),
                             (["rollout", "status", "--wait-timeout=1s"], "needs --wait"),
@@ -323,6 +324,15 @@ class SupervisorTest(DeliveryCase):
             self.assertIn(text, self.stele(*words, code=128))
         self.assertIn("half", self.stele("lock", "l", "--grace=6s", "true", code=128))
         self.assertIn("tcp://", self.stele("lock", "l", "--check=db:5432", "true", code=128))
+
+    def test_a_word_that_is_no_program_is_not_repeated(self):
+        for words in WRAPPERS.values():
+            for word in ("PGPASSWORD=hunter2", "./dump -phunter2 shop"):
+                output = self.stele(*words, "--", word, code=1)
+                self.assertIn("sh -c", output)
+                self.assertNotIn("hunter2", output)
+        self.assertNotIn("hunter2", self.stele("history", "--prefix", "", "--diff", "--limit=0",
+                                               "--show-secrets"))
 
     def test_the_password_is_passed_on_only_on_request(self):
         self.environment.update(ETCDCTL_USER="root", STELE_PASSWORD="hunter2")
