@@ -4,6 +4,7 @@
 #include <array>
 #include <filesystem>
 #include <set>
+#include <string_view>
 #include <system_error>
 #include <utility>
 
@@ -54,6 +55,20 @@ bool HasShapeOfExport(const Node& document) {
          std::ranges::all_of(document.children, [](const Node& section) {
            return section.key == "prefix" || section.key == "keys" || section.key == "base64_keys";
          });
+}
+
+// Whether the name has a URL with a password, or an HTTP URL with a user, which may be a token.
+bool HasCredentials(std::string_view name) {
+  for (std::size_t at = name.find("://"); at != std::string::npos; at = name.find("://", at + 1)) {
+    const std::string_view scheme = name.substr(0, at);
+    const std::string_view authority = name.substr(at + 3, name.find('/', at + 3) - at - 3);
+    const std::size_t end = authority.rfind('@');
+    if (end == std::string::npos) continue;
+    if (authority.find(':') < end || scheme.ends_with("http") || scheme.ends_with("https")) {
+      return true;
+    }
+  }
+  return false;
 }
 
 class SourceReader {
@@ -138,6 +153,11 @@ class SourceReader {
     if (!Spend(name)) return;
     const std::string key = keys_.prefix + name;
     if (key.empty()) Error(line, "a key cannot be empty");
+    if (HasCredentials(name)) {
+      return Error(line,
+                   "a URL with credentials would be in the name of a key, which logs show; remove "
+                   "them, or store the file whole with `stele put KEY <FILE`");
+    }
     if (!keys_.values.emplace(key, std::move(value)).second) {
       Error(line, absl::StrCat("key ", text::Quoted(name), " is there twice"));
     }

@@ -129,6 +129,21 @@ TEST(KeySourceTest, ConsulsExportIsDecoded) {
               testing::HasSubstr("is not base64"));
 }
 
+TEST(KeySourceTest, CredentialsDoNotBecomeTheNameOfAKey) {
+  const auto git = [](const std::string& url) {
+    return SourceText(absl::StrCat("[url \"", url, "\"]\ninsteadOf = x"), "f", "git");
+  };
+  for (const std::string& result :
+       {git("https://ci:hunter2@a.test/"), git("https://hunter2@a.test"),
+        SourceText("'a://b/c': {'amqp://u:hunter2@a.test': [1, 2]}")}) {
+    EXPECT_THAT(result, testing::HasSubstr("a URL with credentials"));
+    EXPECT_THAT(result, testing::Not(testing::HasSubstr("hunter2")));
+  }
+  for (const char* url : {"ssh://git@a.test:22/", "git@a.test:", "https://a.test/@me"}) {
+    EXPECT_THAT(git(url), testing::EndsWith("/insteadOf=x "));
+  }
+}
+
 TEST(KeySourceTest, DoubtfulFilesAreRefused) {
   EXPECT_EQ(SourceText("\n", "f.json"), "f.json: is empty");
   EXPECT_THAT(SourceText("```\na = 1\n```", "f.toml"), testing::HasSubstr("Markdown fence"));
