@@ -216,11 +216,14 @@ absl::StatusOr<ChangePlan> PlanValues(const Caller& caller, const KeyRange& rang
                                       const KeyFilter& prunes, PlanSize size) {
   Planner planner(range, size);
   RangeReader current(caller, range, 0);
+  std::string leased_key;
   for (auto next = wanted.begin();;) {
     mvccpb::KeyValue* const kv = current.Peek();
     if (!current.status().ok()) return current.status();
     if (next == wanted.end() && (kv == nullptr || !prunes)) {
-      return planner.Finish(current.revision(), current.key_count());
+      ChangePlan plan = planner.Finish(current.revision(), current.key_count());
+      plan.leased_key = std::move(leased_key);
+      return plan;
     }
     KeyChange change;
     const bool is_wanted = next != wanted.end() && (kv == nullptr || next->first <= kv->key());
@@ -233,6 +236,7 @@ absl::StatusOr<ChangePlan> PlanValues(const Caller& caller, const KeyRange& rang
       after.set_key(next->first);
       after.set_value(next->second);
       after.set_lease(change.before ? change.before->lease() : 0);
+      if (after.lease() != 0 && leased_key.empty()) leased_key = next->first;
       ++next;
     }
     if (!IsNeeded(change, prunes) || planner.Omits(change.key())) continue;

@@ -24,6 +24,8 @@ struct ChangePlan {
   std::vector<KeyChange> changes;
   // Keys that are left as they are because of a lease.
   std::vector<std::string> skipped;
+  // The first key that PlanValues was to give a value and that has a lease, or empty.
+  std::string leased_key;
   std::string message;
   // Whether a change of any key in the range makes the plan out of date, or only one of a key that
   // the plan writes.

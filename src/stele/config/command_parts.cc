@@ -34,6 +34,14 @@ absl::StatusOr<client::KeyRange> KeyArgument::Range(const Arguments& arguments) 
   return is_prefix() ? client::KeyRange::Prefix(text) : client::KeyRange::One(text);
 }
 
+absl::Status KeyArgument::NoKeysError(const Arguments& arguments, std::int64_t one,
+                                      std::int64_t other) const {
+  return absl::NotFoundError(absl::StrCat("there is no key ", is_prefix() ? "under " : "",
+                                          text::Quoted(Text(arguments).value_or("")),
+                                          " at revision ", one, " or ", other, "; check the name",
+                                          is_prefix() ? "" : ", or add --prefix for a prefix"));
+}
+
 absl::Status RefuseOpenPrefix(const std::string& prefix) {
   if (prefix.empty() || absl::ascii_ispunct(static_cast<unsigned char>(prefix.back()))) {
     return absl::OkStatus();

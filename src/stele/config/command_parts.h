@@ -21,6 +21,8 @@ class KeyArgument {
   void Register(cli::FlagSet& flags);
   absl::StatusOr<std::string> Text(const Arguments& arguments) const;
   absl::StatusOr<client::KeyRange> Range(const Arguments& arguments) const;
+  // The error for a name that selects no key at either revision, and so may be mistyped.
+  absl::Status NoKeysError(const Arguments& arguments, std::int64_t one, std::int64_t other) const;
   bool is_prefix() const { return prefix_ != "false"; }
 
  private:

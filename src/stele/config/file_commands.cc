@@ -180,6 +180,13 @@ class ApplyCommand {
     absl::StatusOr<client::ChangePlan> plan =
         client::PlanValues(caller, client::KeyRange::Prefix(file.prefix), file.values, prunes,
                            checks_ ? client::PlanSize::kBatches : review_.size());
+    if (plan.ok() && !plan->leased_key.empty()) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          "nothing was changed: ", text::Quoted(plan->leased_key),
+          " has a lease, and would be deleted with it; remove it from the file, or detach the "
+          "lease with `stele put --ignore-value ",
+          cli::AsArgument(plan->leased_key), "`"));
+    }
     if (!plan.ok() || prunes_) return plan;
     if (const std::optional<std::string> key = FindLeftoverOfList(file, plan->changes)) {
       return absl::FailedPreconditionError(absl::StrCat(

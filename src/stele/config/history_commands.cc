@@ -253,6 +253,7 @@ class DiffCommand {
     STELE_TRY_ASSIGN(const values::ViewOptions view, view_.Options());
     client::RangeReader before(caller, range, from);
     client::RangeReader after(caller, range, to);
+    const bool has_keys = before.Peek() != nullptr || after.Peek() != nullptr;
     bool differs = false;
     absl::Status status = client::DiffKeys(&before, &after, [&](const client::KeyChange& change) {
       differs = true;
@@ -269,10 +270,10 @@ class DiffCommand {
       }
       return absl::OkStatus();
     });
-    if (status.ok() && !differs) {
-      std::cerr << "No differences between revisions " << before.revision() << " and "
-                << after.revision() << ".\n";
-    }
+    if (!status.ok() || differs) return status;
+    if (!has_keys) return keys_.NoKeysError(arguments, before.revision(), after.revision());
+    std::cerr << "No differences between revisions " << before.revision() << " and "
+              << after.revision() << ".\n";
     return status;
   }
 
@@ -314,6 +315,9 @@ class RevertCommand {
     absl::StatusOr<client::ChangePlan> plan =
         client::PlanRevert(caller, range, to->revision, includes_leased_, review_.size());
     if (!plan.ok()) return SuggestBatches(plan.status());
+    if (plan->key_count == 0 && plan->changes.empty() && plan->skipped.empty()) {
+      return keys_.NoKeysError(arguments, to->revision, plan->revision);
+    }
     plan->message = review_.message();
     PrintTarget(*to);
     review.verb = "revert";

@@ -90,6 +90,13 @@ class ModelTest(CommandCase):
         return [(key, old.get(key), new.get(key)) for key in sorted(old.keys() | new.keys())
                 if old.get(key) != new.get(key)]
 
+    def is_refused(self, words, prefix, *revisions):
+        """Whether the prefix has no key at those revisions. The command must then fail."""
+        if any(within(self.states[revision], prefix) for revision in revisions):
+            return False
+        self.assertIn("there is no key", self.stele(*words, code=1))
+        return True
+
     def check_history(self):
         prefix = self.random.choice(PREFIXES)
         last_compacted = {change[1]: change for change in self.changes if change[0] <= self.oldest}
@@ -108,7 +115,8 @@ class ModelTest(CommandCase):
     def check_diff(self):
         prefix = self.random.choice(PREFIXES)
         first, second = self.readable_revision(), self.readable_revision()
-        listed = self.lines("diff", "--prefix", prefix, "--from", first, "--to", second)
+        words = ["diff", "--prefix", prefix, "--from", first, "--to", second]
+        listed = [] if self.is_refused(words, prefix, first, second) else self.lines(*words)
         self.assertEqual([(text(each.get("before") or each["after"], "key"),
                            *(text(each[side], "value") if side in each else None
                              for side in ("before", "after"))) for each in listed],
@@ -116,7 +124,9 @@ class ModelTest(CommandCase):
 
     def revert(self):
         prefix, revision = self.random.choice(PREFIXES), self.readable_revision()
-        self.stele("revert", "--prefix", prefix, "--to", revision, "--yes")
+        words = ["revert", "--prefix", prefix, "--to", revision, "--yes"]
+        if not self.is_refused(words, prefix, -1, revision):
+            self.stele(*words)
         self.record({key: new for key, _, new in self.differences(prefix, -1, revision)})
         found = {key.decode(): value.decode() for key, value in self.values(prefix).items()}
         self.assertEqual(found, within(self.states[revision], prefix))
@@ -141,7 +151,8 @@ class ModelTest(CommandCase):
             process.wait()
             # A write that changes nothing waits for a batch that was still on its way.
             self.call("kv/deleterange", key=b64("none"))
-        self.stele(*words)
+        has_keys = self.values(prefix) or within(self.states[revision], prefix)
+        self.stele(*words, code=0 if has_keys else 1)
         self.record(changed, size, message)
         self.check_state()
 

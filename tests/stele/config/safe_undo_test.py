@@ -86,6 +86,40 @@ class LeaseTest(UndoCase):
             self.assertEqual(found, code, output)
             self.assertEqual(self.values("/c/")[taken.encode()], b"mine")
 
+    def test_apply_refuses_a_key_that_would_end_with_its_lease(self):
+        self.put("/c/pool", "50", lease=self.lease(1))
+        for value, more in (("40", []), ("50", []), ("50", ["--check"])):
+            apply = ["apply", "-f", self.file(f"pool: {value}\nsize: 1"), "--prefix", "/c/", *more]
+            self.assertIn('"/c/pool" has a lease', self.stele(*apply, code=1))
+            self.assertEqual(self.values("/c/"), {b"/c/pool": b"50"})
+        self.stele("put", "--ignore-value", "/c/pool")
+        self.stele(*apply[:-1])
+        self.call("lease/revoke", ID=1)
+        self.assertEqual(self.values("/c/"), {b"/c/pool": b"50", b"/c/size": b"1"})
+
+
+class ArgumentTest(UndoCase):
+    def test_a_name_without_a_key_is_refused(self):
+        good = self.put("/c/pool", "20")
+        self.put("/c/pool", "2")
+        for keys, advice in ((["/c/"], "add --prefix"), (["/c/pol"], "there is no key"),
+                             (["--prefix", "/d/"], "there is no key under")):
+            self.assertIn(advice, self.stele("revert", *keys, "--to", good, "--yes", code=1))
+            self.assertIn(advice, self.stele("diff", *keys, "--from", good, code=1))
+        self.stele("revert", "/c/pool", "--to", good, "--yes")
+        self.assertIn("Nothing to change", self.stele("revert", "/c/pool", "--to", good, "--yes"))
+        self.assertIn("No differences", self.stele("diff", "/c/pool", "--from", good))
+
+    def test_an_empty_value_does_not_drop_its_flag(self):
+        good = self.put("/c/pool", "20")
+        apply = ["apply", "-f", self.file("pool: 2"), "--prefix", "/c/"]
+        for *words, flag in ([*apply, "--rollout"], [*apply, "--format"], ["get", "k", "--at"],
+                             ["export", "/c/", "--at"], ["history", "/c/pool", "--since"],
+                             ["diff", "/c/pool", "--from", good, "--to"]):
+            self.assertIn(f"{flag} is empty", self.stele(*words, flag, "", code=128))
+        self.assertEqual(self.revision(), good)
+        self.stele(*apply, "-m", "")
+
 
 class PruneTest(UndoCase):
     def test_a_terminal_is_asked(self):
