@@ -173,6 +173,10 @@ void EncodeMessage(const raft::Message& message, stelepb::RaftMessage* wire) {
 std::optional<raft::Message> DecodeMessage(stelepb::RaftMessage wire) {
   std::optional<raft::MessageBody> body = DecodeBody(wire);
   if (!body) return std::nullopt;
+  // Such a leader could commit a proposal that this member has repeated, a second time.
+  const bool is_of_leader = std::holds_alternative<raft::AppendEntries>(*body) ||
+                            std::holds_alternative<raft::Heartbeat>(*body);
+  if (is_of_leader && !wire.binds_proposals()) return std::nullopt;
   return raft::Message{raft::NodeId{wire.from()}, raft::NodeId{wire.to()}, raft::Term{wire.term()},
                        *std::move(body)};
 }

@@ -98,7 +98,7 @@ class ExchangeStream final : public CallHandler {
     for (stelepb::RaftMessage& wire : *frame.mutable_messages()) {
       std::optional<raft::Message> message = DecodeMessage(std::move(wire));
       if (!message || message->from.value != frame.from() || message->to != identity_.self) {
-        return Refuse("a malformed message");
+        return Refuse("a malformed message, or one of a release before 0.7.0");
       }
       messages.push_back(*std::move(message));
     }

@@ -29,6 +29,18 @@ raft::Message RoundTrip(const raft::MessageBody& body) {
   return *message;
 }
 
+TEST(CodecTest, ALeaderThatDoesNotBindProposalsIsRefused) {
+  const auto is_taken = [](const raft::MessageBody& body) {
+    stelepb::RaftMessage wire;
+    EncodeMessage({NodeId{1}, NodeId{2}, Term{3}, body}, &wire);
+    wire.clear_binds_proposals();
+    return DecodeMessage(wire).has_value();
+  };
+  EXPECT_FALSE(is_taken(raft::Heartbeat{}));
+  EXPECT_FALSE(is_taken(raft::AppendEntries{}));
+  EXPECT_TRUE(is_taken(raft::AppendResponse{}));
+}
+
 TEST(CodecTest, EveryKindSurvivesTheWire) {
   const auto vote = std::get<raft::RequestVote>(
       RoundTrip(raft::RequestVote{{Index{9}, Term{2}}, true, true}).body);
@@ -82,11 +94,13 @@ TEST(CodecTest, SenselessFramesAreRefused) {
   EXPECT_FALSE(DecodeMessage({}).has_value()) << "no body";
 
   stelepb::RaftMessage gap;
+  gap.set_binds_proposals(true);
   gap.mutable_append_entries()->set_prev_log_index(4);
   gap.mutable_append_entries()->add_entries()->set_index(6);
   EXPECT_FALSE(DecodeMessage(gap).has_value());
 
   stelepb::RaftMessage backwards;
+  backwards.set_binds_proposals(true);
   backwards.mutable_append_entries()->set_prev_log_index(4);
   backwards.mutable_append_entries()->set_prev_log_term(3);
   backwards.mutable_append_entries()->add_entries()->set_index(5);
