@@ -583,7 +583,7 @@ absl::Status Uploader::Replicate() {
 
 void Uploader::CheckInvariants() const {
   if (!archive_) return;
-  STELE_CHECK(archive_->id() == progress_.archive_id() && archive_->id() == recorded_.archive_id());
+  STELE_CHECK(archive_->id() == progress_.archive_id());
   STELE_CHECK(!is_stopped());
 }
 

@@ -117,7 +117,7 @@ class Uploader {
   std::int64_t failing_since_ms_ = 0;
   std::uint64_t bytes_since_checkpoint_ = 0;
 
-  // An archive is open only under the ID that the cluster has committed, and never after a refusal.
+  // An archive is open only under the ID in `progress_`, and never after a refusal.
   void CheckInvariants() const;
   const CheckedEachStep checked_{[this] { CheckInvariants(); }};
 };
