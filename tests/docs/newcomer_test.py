@@ -11,7 +11,7 @@ from secure_members import SecureTest
 
 
 class NewcomerTest(SecureTest):
-    def test_each_refusal_names_the_grant_that_ends_it(self):
+    def test_each_refusal_names_the_grants_that_end_it(self):
         self.init()
         for command in re.findall("`stele (.*?)`", self.stele("cert", "issue", "app")):
             self.stele(*command.split())
@@ -20,7 +20,8 @@ class NewcomerTest(SecureTest):
                     "exec --prefix=/shop/ -- true"):
             self.stele("put", "/shop/pool", "20")
             refusal = self.stele(*shlex.split(job), files=self.root / "app", code=1)
-            self.stele(*shlex.split(re.search("stele (role grant-permission .*)", refusal)[1]))
+            for grant in re.findall("stele (role grant-permission .*)", refusal):
+                self.stele(*shlex.split(grant))
             self.stele(*shlex.split(job), files=self.root / "app")
 
     def test_a_plain_client_is_told_of_tls(self):

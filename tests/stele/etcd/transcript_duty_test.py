@@ -156,9 +156,9 @@ class Duties(Transcript):
 
     def test_elect(self):
         self.fresh()
-        for words in (["elect"], ["elect", "a"], ["elect", "a", "b", "c"], ["elect", "-l"],
-                      ["elect", "-l", "a", "b"]):
+        for words in (["elect"], ["elect", "a"], ["elect", "-l"], ["elect", "-l", "a", "b"]):
             self.same(*words)
+        self.same_as_etcdctl("elect", "a", "b", "c")
         for output in ("simple", "fields", "json"):
             self.same_held("elect", "el", "v", "-w", output)
         for side in (self.theirs, self.ours):

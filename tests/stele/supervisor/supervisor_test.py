@@ -103,8 +103,8 @@ class SupervisorTest(DeliveryCase):
         self.wait_for("l/")
         held = f'"l" is held on host {socket.gethostname()}'
         self.assertIn(held, self.stele(*attempt, code=1))
-        self.stele(*attempt, "--conflict-exit-code=75", code=75)
-        self.assertEqual(self.stele(*attempt, "--conflict-exit-code=0"), "")
+        self.stele("lock", "--conflict-exit-code=75", *attempt[1:], code=75)
+        self.assertEqual(self.stele("lock", "--conflict-exit-code=0", *attempt[1:]), "")
         self.assertEqual(len(self.values("l/")), 1)
         self.follow("lock", "l", "true")
         self.wait_for(f"waiting, because {held}")
