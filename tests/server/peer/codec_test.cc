@@ -108,6 +108,7 @@ TEST(CodecTest, SenselessFramesAreRefused) {
   EXPECT_FALSE(DecodeMessage(backwards).has_value());
 
   stelepb::RaftMessage strange;
+  strange.set_binds_proposals(true);
   strange.mutable_append_entries()->add_entries()->set_index(1);
   strange.mutable_append_entries()->mutable_entries(0)->set_type(7);
   EXPECT_FALSE(DecodeMessage(strange).has_value());
