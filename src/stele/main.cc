@@ -7,6 +7,7 @@
 #include <iostream>
 #include <ranges>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -26,6 +27,7 @@
 #include "src/stele/help/candidates.h"
 #include "src/stele/help/command_lookup.h"
 #include "src/stele/help/help.h"
+#include "src/stele/help/pasted_text.h"
 #include "src/stele/help/suggestion.h"
 
 namespace stele::cli {
@@ -243,8 +245,12 @@ int main(int argc, char** argv) {
     status = stele::cli::Failure(stele::cli::kExitError, "the output could not be written");
   }
   if (!status.ok() && !status.message().empty()) {
+    std::string message(status.message());
+    if (!stele::cli::HasEtcdName(argv[0]) && !stele::cli::IsPersonLooking(false)) {
+      message = stele::cli::WithoutPastedText(std::move(message), {argv + 1, argv + argc});
+    }
     stele::cli::WriteText(
-        stderr, absl::StrCat("Error: ", status.message(), "\n"), [](std::string_view line) {
+        stderr, absl::StrCat("Error: ", message, "\n"), [](std::string_view line) {
           return line.starts_with("Error: ") ? stele::cli::Colour::kRed : stele::cli::Colour::kNone;
         });
   }
