@@ -43,6 +43,9 @@ absl::Status KeyArgument::NoKeysError(const Arguments& arguments, std::int64_t o
 }
 
 absl::Status RefuseOpenPrefix(const std::string& prefix) {
+  if (prefix.ends_with('*')) {
+    return cli::Failure(cli::kExitBadArguments, "a prefix is not a pattern; remove its final *");
+  }
   if (prefix.empty() || absl::ascii_ispunct(static_cast<unsigned char>(prefix.back()))) {
     return absl::OkStatus();
   }
@@ -59,6 +62,10 @@ void RegisterMessage(cli::FlagSet& flags, std::string* message) {
 }
 
 absl::Status CheckMessage(const std::string& message) {
+  // As in `-m $UNSET --dry-run`.
+  if (message.starts_with("--") && !message.contains(' ')) {
+    return cli::Failure(cli::kExitBadArguments, "-m is followed by a flag; give it a message");
+  }
   if (message.size() <= kChangeMessageBytesMax) return absl::OkStatus();
   return cli::Failure(cli::kExitBadArguments,
                       absl::StrCat("the message has ", message.size(), " bytes; shorten it to ",

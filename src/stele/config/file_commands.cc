@@ -59,6 +59,12 @@ class ExportCommand {
     if (!reader.status().ok()) {
       return cli::WithGrantAdvice(reader.status(), {cli::KeyGrant::Read(file.prefix)});
     }
+    // With --prune, the file of a mistyped prefix would delete every key.
+    if (file.values.empty()) {
+      return absl::NotFoundError(absl::StrCat("there is no key to export under ",
+                                              text::Quoted(file.prefix), " at revision ",
+                                              reader.revision(), "; check the prefix"));
+    }
     const std::string text =
         session.format() == cli::Format::kJson ? KeyFileJson(file) : KeyFileYaml(file);
     if (text.size() > kFileMebibytesMax << 20U) return too_large;

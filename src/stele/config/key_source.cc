@@ -84,8 +84,7 @@ class SourceReader {
     if (text_.starts_with("```")) Error(1, "remove the Markdown fence (```) around the file");
     if (!source_.profiles.empty() && format != "yaml") Error(0, "--profile is only for YAML");
     if (!report_.status().ok()) return report_.status();
-    const bool is_export = !source_.prefix || format == "export";
-    if (is_export) {
+    if (!source_.prefix || format == "export") {
       ReadExport(format == "export" ? ExtensionOf(source_.path) : format);
     } else if (format == "env") {
       ReadEnv();
@@ -108,7 +107,7 @@ class SourceReader {
     }
     if (!report_.status().ok()) return report_.status();
     // With --prune, a file that was cut short would delete every key.
-    if (!is_export && keys_.values.empty()) {
+    if (source_.prefix && keys_.values.empty()) {
       return absl::InvalidArgumentError(file_ + " has no keys");
     }
     return std::move(keys_);

@@ -110,6 +110,27 @@ class ArgumentTest(UndoCase):
         self.assertIn("Nothing to change", self.stele("revert", "/c/pool", "--to", good, "--yes"))
         self.assertIn("No differences", self.stele("diff", "/c/pool", "--from", good))
 
+    def test_a_mistyped_export_does_not_empty_another_prefix(self):
+        good = self.put("/c/pool", "20")
+        self.assertIn("no key to export", self.stele("export", "--prefix", "/d/", code=1))
+        self.assertIn("not a pattern", self.stele("export", "--prefix", "/c/*", code=128))
+        apply = ["apply", "-f", self.file("prefix: /d/\nkeys: {}\n"), "--format", "export",
+                 "--prefix", "/c/", "--prune"]
+        self.assertIn("has no keys", self.stele(*apply, code=3))
+        self.assertIn("followed by a flag", self.stele(*apply, "-m", "--dry-run", code=128))
+        self.assertEqual(self.revision(), good)
+
+    def test_content_in_place_of_a_name_is_not_repeated(self):
+        for text in ("password: hunter2", "PW=hunter2", '{"pw":"hunter2"}', "a\n\thunter2\n" * 30,
+                     "http://u:hunter2@a.test:80"):
+            for words in (["apply", "--prefix=/c/", "-f", text], ["apply", f"--file={text}"],
+                          ["render", "--once", f"{text}:{self.directory}/out"],
+                          *([["service", "register", "web", text]] * ("=" not in text))):
+                code, output = self.run_stele(*words)
+                self.assertNotEqual(code, 0)
+                self.assertNotIn("hunter2", output)
+        self.assertIn("shop.yaml cannot be read", self.stele("apply", "-f", "shop.yaml", code=3))
+
     def test_an_empty_value_does_not_drop_its_flag(self):
         good = self.put("/c/pool", "20")
         apply = ["apply", "-f", self.file("pool: 2"), "--prefix", "/c/"]
