@@ -17,8 +17,8 @@ class Invariants {
   // While it lives, the objects that this thread makes belong to `invariants`.
   class Scope {
    public:
-    explicit Scope(Invariants* invariants) : outer_(std::exchange(current_, invariants)) {}
-    ~Scope() { current_ = outer_; }
+    explicit Scope(Invariants* invariants) : outer_(std::exchange(active, invariants)) {}
+    ~Scope() { active = outer_; }
     Scope(const Scope&) = delete;
     Scope& operator=(const Scope&) = delete;
 
@@ -35,7 +35,7 @@ class Invariants {
   friend class CheckedEachStep;
   using Checks = std::list<std::function<void()>>;
 
-  static inline thread_local Invariants* current_ = nullptr;
+  static inline thread_local Invariants* active = nullptr;
   const std::shared_ptr<Checks> checks_ = std::make_shared<Checks>();
 };
 
@@ -44,8 +44,8 @@ class CheckedEachStep {
  public:
   template <class Check>
   explicit CheckedEachStep(Check check) {
-    if (Invariants::current_ == nullptr) return;
-    checks_ = Invariants::current_->checks_;
+    if (Invariants::active == nullptr) return;
+    checks_ = Invariants::active->checks_;
     position_ = checks_->insert(checks_->end(), std::move(check));
   }
   ~CheckedEachStep() {

@@ -247,10 +247,10 @@ class TreeBuilder final : public YAML::EventHandler {
     const Node key = *std::exchange(map.key, std::nullopt);
     const Location where = {file_, key.line};
     if (key.kind != Node::Kind::kScalar) {
-      report_.Error(where, "a key must be text; put it in quotes");
-    } else if (is_as_written_) {
-      Append(map, key, std::move(value));
-    } else if (key.text.find("\xc2\xa0") != std::string::npos) {
+      return report_.Error(where, "a key must be text; put it in quotes");
+    }
+    if (is_as_written_) return Append(map, key, std::move(value));
+    if (key.text.find("\xc2\xa0") != std::string::npos) {
       report_.Error(where, "the key has a no-break space; replace it with a plain space");
     } else if (key.text == "<<") {
       if (value.kind != Node::Kind::kList) return Merge(map, std::move(value), where);

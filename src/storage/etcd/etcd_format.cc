@@ -64,8 +64,9 @@ absl::StatusOr<std::uint64_t> ConsistentIndex(const BoltFile& file) {
   std::uint64_t index = 0;
   absl::Status status = file.ForEach("meta", [&](std::string_view key, std::string_view value) {
     if (key != "consistent_index") return absl::OkStatus();
-    if (value.size() != sizeof(index))
+    if (value.size() != sizeof(index)) {
       return absl::DataLossError("the etcd data is corrupt: the consistent index");
+    }
     index = LoadBigEndian64(value.data());
     return absl::OkStatus();
   });
