@@ -145,7 +145,7 @@ class EveryCommandTest(TeamCase):
     def prepare(self):
         (self.root / "template").write_text("{{key fixed}}")
         (self.root / "archive").mkdir()
-        for key, value in ("fixed", 1), ("pool", 1), ("password", PASSWORD):
+        for key, value in ("fixed", 1), ("pool", 1), ("public/a", 1), ("password", PASSWORD):
             self.stele("put", "/shop/" + key, value)
         self.stele("quota", "set", "--prefix=/search/", "--keys=100")
         self.stele("backup", "enable", f"file://{self.root}/archive", "--interval=1s",
