@@ -180,8 +180,9 @@ ComposeFile ReadProject(const ComposeOptions& options, bool name_only, Report& r
                          ActiveProfiles(options, variables), report);
   for (const Node& document : documents) collector.AddDocument(loader.View(document));
   const std::string name = collector.NameProject(variables[kProjectNameVariable]);
-  if (name_only)
+  if (name_only) {
     return {.jobs = {}, .warnings = {}, .project = name, .services = collector.all_services()};
+  }
   return collector.Finish(options.path == "-" ? "<stdin>" : options.path, options);
 }
 

@@ -1,5 +1,6 @@
 #include "src/fleet/transfer/agent_client.h"
 
+#include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <openssl/pem.h>
 #include <sys/socket.h>
@@ -181,8 +182,9 @@ absl::Status AgentClient::Verify(X509_STORE_CTX* context) const {
   if (certificate_id_.empty()) {
     return files_->VerifyServer(X509_STORE_CTX_get0_untrusted(context), host_);
   }
-  if (certificate_id_ == CertificateIdOf(X509_STORE_CTX_get0_cert(context)))
+  if (certificate_id_ == CertificateIdOf(X509_STORE_CTX_get0_cert(context))) {
     return absl::OkStatus();
+  }
   return absl::UnauthenticatedError("its certificate is not the one in the host's record");
 }
 

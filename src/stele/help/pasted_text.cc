@@ -50,10 +50,13 @@ void HideRepeats(const std::vector<std::string>& forms, std::string* message) {
 std::string WithoutPastedText(std::string message, const std::vector<std::string>& words) {
   const bool is_file_missing = message.contains(std::generic_category().message(ENOENT));
   for (const std::string& word : words) {
-    const std::string value = ValueOfWord(word);
-    if (value.size() < 4 || !IsPasted(value, is_file_missing)) continue;
-    const std::string quoted = Quote(value);
-    HideRepeats({value, text::Printable(value), quoted.substr(1, quoted.size() - 2)}, &message);
+    const std::string whole = ValueOfWord(word);
+    // The second is the template in TEMPLATE:FILE.
+    for (const std::string& value : {whole, whole.substr(0, whole.rfind(':'))}) {
+      if (value.size() < 4 || !IsPasted(value, is_file_missing)) continue;
+      const std::string quoted = Quote(value);
+      HideRepeats({value, text::Printable(value), quoted.substr(1, quoted.size() - 2)}, &message);
+    }
   }
   return message;
 }
