@@ -330,8 +330,9 @@ absl::Status RunRestore(const RestoreFlags& flags, cli::Session& session, const 
   const Strings inner = VolumesNotRestored(state, {}, all);
   if (left != inner) {
     Strings names;
-    for (const Snapshot& each : chosen)
+    for (const Snapshot& each : chosen) {
       names.push_back(cli::AsArgument(VolumeIdentity(each.label)));
+    }
     return CommandError(absl::StrCat(
         "nothing was changed, because none of the chosen backups has ", absl::StrJoin(left, ", "),
         "; to restore only the others, name them in place of the project: ",

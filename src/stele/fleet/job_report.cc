@@ -147,10 +147,12 @@ absl::Status ConcludeJobs(cli::Session& session, const WaitFlags& flags, absl::S
   const absl::StatusOr<FleetState> state = LoadFleet(session);
   if (awaited.ok()) {
     for (const JobChange& change : changes) {
-      if (state.ok() && change.before != change.after)
+      if (state.ok() && change.before != change.after) {
         WarnOfRunningJob(*state, change.after, ShownValuesFor(flags.shows_secrets));
-      if (state.ok() && change.before == change.after)
+      }
+      if (state.ok() && change.before == change.after) {
         awaited.Update(CheckNoCrashes(*state, change.after.name));
+      }
       const Job& job = change.after;
       if (!job.global && CountAt(job, absl::Now()) == 0 && !job.current.spec.domains.empty()) {
         cli::Warn(absl::StrCat(
@@ -172,8 +174,9 @@ absl::Status ConcludeJobs(cli::Session& session, const WaitFlags& flags, absl::S
     });
   }
   if (!state.ok()) return awaited;
-  for (const JobChange& change : changes)
+  for (const JobChange& change : changes) {
     PrintFailedOutput(session, *state, change.after, flags.shows_secrets);
+  }
   WarnOfNetwork(*state, on_network);
   return awaited;
 }

@@ -19,6 +19,7 @@
 #include "src/base/status_macros.h"
 #include "src/command/exit_status.h"
 #include "src/command/records/client_calls.h"
+#include "src/command/terminal.h"
 #include "src/fleet/model/json_record.h"
 #include "src/fleet/model/keys.h"
 #include "src/fleet/model/log_ticket.h"
@@ -248,8 +249,9 @@ absl::Status PrintFormerLog(cli::Session& session, const FleetState& state,
   STELE_TRY_ASSIGN(const Ticket ticket, TakeLogTicket(session, sources.front().job));
   for (const LogSource& source : sources) {
     int64_t lines = 0;
-    if (LogReader(session, ticket.secret).Read(source, {.tail = tail}, lines).ok())
+    if (LogReader(session, ticket.secret).Read(source, {.tail = tail}, lines).ok()) {
       return absl::OkStatus();
+    }
   }
   return cli::Failure(cli::kExitError,
                       absl::StrCat("no host that is up has the output of ", Quoted(instance),
@@ -263,8 +265,9 @@ absl::Status RunLogs(const LogsFlags& flags, cli::Session& session, const String
   STELE_TRY_ASSIGN(FleetState state, LoadFleet(session));
   STELE_TRY(CheckProjectOfJobs(state, {name}));
   const std::vector<LogSource> sources = LogSourcesOf(state, name);
-  if (sources.empty() && !state.jobs.contains(name))
+  if (sources.empty() && !state.jobs.contains(name)) {
     return PrintFormerLog(session, state, name, flags.tail);
+  }
   const std::string job = sources.empty() ? name : sources.front().job;
   STELE_TRY_ASSIGN(const Ticket ticket, TakeLogTicket(session, job));
   const LogReader reader(session, ticket.secret);

@@ -155,8 +155,9 @@ absl::StatusOr<JobRequest> RunFlags::RequestOf(const cli::FlagSet& flags,
     container.networks.push_back({network, {request.name}});
   }
   if (!request.spec.schedule.empty() && container.restart.condition == Condition::kAlways) {
-    if (flags.IsGiven("restart"))
+    if (flags.IsGiven("restart")) {
       values.Refuse("restart", "with --schedule, give on-failure or no");
+    }
     container.restart.condition = Condition::kNever;
   }
   if (!health_command_.empty() && !container.health.http_path.empty()) {

@@ -174,8 +174,10 @@ absl::Status ImportLargePaths(cli::Session& session, const FleetState& state,
 absl::Status CheckImportsAreCurrent(const FleetState& state, const StringMap& paths) {
   for (const auto& [name, path] : paths) {
     for (const Volume& copy : CopiesCalled(state, name, "")) {
-      if (!IsActive(copy) || copy.source_digest.empty() || copy.source_digest == SourceDigest(path))
+      if (!IsActive(copy) || copy.source_digest.empty() ||
+          copy.source_digest == SourceDigest(path)) {
         continue;
+      }
       return CommandError(
           absl::StrCat("nothing was changed, because ", path,
                        " has changed since its import, and is too large to be sent with the job. "
