@@ -15,6 +15,7 @@ namespace stele::server {
 class AllFlags final : public ::testing::Environment {
   void SetUp() override { AddFlagsOf(MakeFeatures()); }
 };
+// NOLINTNEXTLINE(bugprone-throwing-static-initialization): GoogleTest has no other hook
 inline const ::testing::Environment* const kAllFlags =
     ::testing::AddGlobalTestEnvironment(new AllFlags);
 
