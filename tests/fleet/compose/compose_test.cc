@@ -247,7 +247,7 @@ TEST_F(ComposeTest, WhatWouldBeLostIsAnError) {
   const StringMap cases = {
       {"depends_on: [db]", "no active service \"db\""},
       {"depends_on: [b]\n  b: {image: a, depends_on: [web]}", "would wait for each other"},
-      {"command: \"a\\u00a0b\"", "no-break space"},
+      {R"(command: "a\u00a0b")", "no-break space"},
       {"x-steel: {}", "did you mean x-stele?"},
       {"volumes: [v:/v]\nvolumes: {v: {name: 'v{{.Task.Slot}}'}}", "remove the template"},
   };
